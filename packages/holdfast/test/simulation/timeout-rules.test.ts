@@ -61,6 +61,73 @@ describe('ttlMs', () => {
   );
 });
 
+describe('a maxHoldMs below the TTL', () => {
+  const { limits } = REQUEST;
+
+  test('is never renewed', () =>
+    inVirtualTime(async (open) => {
+      const { holdfast } = open();
+      let renewals = 0;
+      holdfast.on('renewed', () => renewals++);
+      await holdfast.lock('a', limits).use(() => sleep(limits.maxHoldMs - 100));
+      expect(renewals).toBe(0);
+    }));
+
+  test.for([0, 6_000])(
+    'blocks the lock for a little longer after a crash, plus a cooldown of %i',
+    (cooldownMs) =>
+      inVirtualTime(async (open) => {
+        const crashed = open();
+        await crashed.holdfast.lock('a', { ...limits, cooldownMs }).acquire();
+        crashed.cut();
+        const next = open().holdfast.lock('a', { ...limits, cooldownMs });
+        await sleep(limits.maxHoldMs + cooldownMs);
+        expect(await next.tryAcquire()).toBeUndefined();
+        await sleep(limits.maxHoldMs / 8);
+        expect(await next.tryAcquire()).toBeDefined();
+      }),
+  );
+
+  test('is the first that a holder hears of a forced release', () =>
+    inVirtualTime(async (open) => {
+      const lease = await open().holdfast.lock('a', limits).acquire();
+      await open().holdfast.lock('a').forceRelease(lease.fencingToken);
+      await once(lease.signal, 'abort');
+      expect(lease.lost?.reason).toBe('max-hold');
+    }));
+});
+
+describe('a request while Redis does not respond', () => {
+  const options = { ...REQUEST.limits, waitMs: REQUEST.waitMs };
+
+  test.for([
+    { maxOutageMs: undefined, tookMs: 3_000 },
+    { maxOutageMs: 500, tookMs: 500 },
+  ])(
+    'gets its result $tookMs ms after the work, with a maxOutageMs of $maxOutageMs',
+    ({ maxOutageMs, tookMs }) =>
+      inVirtualTime(async (open) => {
+        const { holdfast, cut } = open();
+        const endedAt = await holdfast.lock('a', { ...options, maxOutageMs }).use(async () => {
+          cut();
+          await sleep(15_000);
+          return performance.now();
+        });
+        expect(performance.now() - endedAt).toBeCloseTo(tookMs, -2);
+      }),
+  );
+
+  test('stops waiting for the lock after maxOutageMs', () =>
+    inVirtualTime(async (open) => {
+      const { holdfast, cut } = open();
+      cut();
+      const startedAt = performance.now();
+      const lock = holdfast.lock('a', { ...options, maxOutageMs: 500 });
+      expect(await outcomeOf(lock.acquire())).toBe('ConnectionError');
+      expect((performance.now() - startedAt) / 500).toBeCloseTo(1, 0);
+    }));
+});
+
 describe('waitMs', () => {
   const { limits } = PAYMENT;
 
@@ -73,6 +140,20 @@ describe('waitMs', () => {
       await crashed.holdfast.lock('a', limits).acquire();
       crashed.cut();
       const next = open().holdfast.lock('a', limits);
+      expect(await outcomeOf(next.acquire({ waitMs }))).toBe(outcome);
+    }),
+  );
+
+  test.for([
+    { waitMs: 60_000 + 3_000, outcome: 'done' },
+    { waitMs: CRON.limits.ttlMs + 3_000, outcome: 'AcquireTimeoutError' },
+  ])('of $waitMs behind a crashed job with a minHoldMs of a minute: $outcome', ({ waitMs, outcome }) =>
+    inVirtualTime(async (open) => {
+      const options = { ...CRON.limits, minHoldMs: 60_000 };
+      const crashed = open();
+      await crashed.holdfast.lock('a', options).acquire();
+      crashed.cut();
+      const next = open().holdfast.lock('a', options);
       expect(await outcomeOf(next.acquire({ waitMs }))).toBe(outcome);
     }),
   );
@@ -172,6 +253,30 @@ test('cooldownMs covers a request that is sent at the last moment of a lease', (
     await sleep(200);
     expect(await next.tryAcquire()).toBeDefined();
   }));
+
+test.for([
+  { waitsInside: true, overlaps: false },
+  { waitsInside: false, overlaps: true },
+])(
+  'a payment that times out, and waits inside: $waitsInside, overlaps: $overlaps',
+  ({ waitsInside, overlaps }) =>
+    inVirtualTime(async (open) => {
+      const longestMs = PAYMENT.limits.cooldownMs;
+      const lock = () => open().holdfast.lock('a', { ...PAYMENT.limits, waitMs: PAYMENT.waitMs });
+      let isCharging = true;
+      const first = lock().use(async () => {
+        // The request arrives just before the caller's timeout, and then takes as long as it can.
+        void sleep(2 * longestMs - 100).then(() => (isCharging = false));
+        await sleep(longestMs);
+        if (waitsInside) await sleep(longestMs);
+        throw new DOMException('no answer', 'TimeoutError');
+      });
+      const outcome = outcomeOf(first);
+      await sleep(10);
+      expect(await lock().use(() => isCharging)).toBe(overlaps);
+      expect(await outcome).toBe('TimeoutError');
+    }),
+);
 
 test.for(Object.entries({ request: REQUEST, payment: PAYMENT }))(
   'the graceMs of a %s covers a wait and a hold',
