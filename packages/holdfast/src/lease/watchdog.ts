@@ -170,11 +170,14 @@ export class Watchdog implements Renewing, Timed {
     return this.renewNow(ttlMs);
   }
 
-  /** Sets the expiry for the process that adopts the lease. This is the last renewal. */
-  renewForAdoption(ttlMs = this.ttlMs): Promise<RenewReply> {
+  /**
+   * Sets the expiry for the process that adopts the lease. This is the last renewal. `maxHoldMs` limits only
+   * the default, because a caller who names a time relies on all of it.
+   */
+  renewForAdoption(ttlMs = this.withinMaxHold(this.ttlMs)): Promise<RenewReply> {
     const watched = this.watched();
     this.latest++;
-    return watched.renew(this.withinMaxHold(ttlMs), watched.limits(Infinity), true);
+    return watched.renew(ttlMs, watched.limits(Infinity), true);
   }
 
   /** Finds out whether the server still has the lease. A renewal for 1 ms extends nothing. */
