@@ -29,7 +29,8 @@ function renewalOf(
   row: Row | undefined,
 ): Health {
   const left = formatDuration(remainingMs);
-  if (ttlMs === undefined) return { state: 'healthy', text: `Expires in ${left}; automatic renewal is off.` };
+  // A lease with `maxHoldMs` or `renewEveryMs` does not report its ttl either, although it is renewed.
+  if (ttlMs === undefined) return { state: 'healthy', text: `Expires in ${left} unless renewed.` };
   const since = Math.min(ttlMs - remainingMs, heldForMs);
   const dead = `this process is dead, paused or stuck. The lease expires in ${left}.`;
   if (since > ttlMs / 3 + LATE_MS)
