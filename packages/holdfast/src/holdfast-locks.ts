@@ -9,7 +9,12 @@ import type { Client } from './clients/client.ts';
 import { recogniseClients } from './clients/recognise.ts';
 import { close } from './close.ts';
 import { Events, type HoldfastEventName, type HoldfastEvents } from './events.ts';
-import { checkCloseOptions, checkHoldfastOptions, checkLockOptions } from './options/checks.ts';
+import {
+  checkCloseOptions,
+  checkHoldfastOptions,
+  checkLockOptions,
+  checkNoFunction,
+} from './options/checks.ts';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_SETTINGS,
@@ -100,7 +105,9 @@ export class HoldfastLocks implements AsyncDisposable {
    * const invoice = holdfast.lock('invoice:42', { maxHoldMs: 30_000 });
    * await invoice.use(({ signal }) => work(signal));
    */
-  lock(name: string, options?: LockOptions): Lock {
+  lock(name: string, options?: LockOptions): Lock;
+  lock(name: string, options?: LockOptions, ...surplus: unknown[]): Lock {
+    checkNoFunction('lock', surplus);
     checkName(name);
     const rules = checkLockOptions(options);
     const { context, settings } = this.#internals;

@@ -43,6 +43,18 @@ const HOLDFAST_KEYS = [
   ...['localTurns', 'prefix', 'label', 'commandTimeoutMs', 'minReplicas', 'template', 'asyncContext'],
 ];
 
+/**
+ * Refuses `lock(name, options, fn)`, the form of Web Locks and of redlock's `using`, since `fn` would never
+ * run. Any other surplus argument is ignored, because a bound factory gets some as a callback.
+ * @param surplus the arguments after the options
+ */
+export function checkNoFunction(factory: string, surplus: readonly unknown[]): void {
+  if (typeof surplus[0] === 'function')
+    throw argumentError(
+      `${factory}(): got a function as the third argument, which would never run; pass it to use() instead`,
+    );
+}
+
 export function checkLeaseOptions(options: LeaseOptions | undefined): void {
   checkKeys(options, LEASE_KEYS);
 }
