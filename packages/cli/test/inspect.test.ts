@@ -59,7 +59,7 @@ test('show and top report published hold times', {
   vi.restoreAllMocks();
   await eventually(async () => (await redis.keys('holdfast:process:*:holds')).length === 1);
   expect((await run(server.url, ['show', 'invoice:2:pdf'])).stdout).toMatch(
-    /HOLD TIMES for invoice:\*:pdf\nThe only hold took .*\nA ttl of 10 s is enough\./,
+    /HOLD TIMES for invoice:\*:pdf\nThe only hold took .*\nNot live: /,
   );
   expect(await json('show', 'invoice:2:pdf')).toMatchObject({
     holdTimes: { template: 'invoice:*:pdf', holds: 1, lost: 0 },

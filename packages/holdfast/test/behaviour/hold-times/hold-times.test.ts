@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { adviceFrom, Holdfast } from '../../../src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
+import { stoppedClock } from '../support/controlled.ts';
 import { open } from '../support/instance.ts';
 import { allKeys } from '../support/server.ts';
 
@@ -45,11 +46,30 @@ test('advice() reports tail hold times per name template, and suggests options',
   expect(orders?.medianMs).toBeLessThan(25);
   expect(orders?.p99Ms).toBeCloseTo(1_000, -2);
   expect(orders?.suggests).toEqual({ maxHoldMs: 5_000 });
-  expect(orders?.text.join(' ')).toMatch(
-    /^99 % of the 100 holds ended within 1 s.* A ttl of 10 s is enough\./,
-  );
+  expect(orders?.text.join(' ')).toMatch(/^99 % of the 100 holds ended within 1 s.* A maxHoldMs of 5 s /);
   expect(fixed).toMatchObject({ template: 'fixed', holds: 2, lost: 1, suggests: { ttlMs: 200 } });
   await holdfast.close();
+});
+
+test.for([
+  { renew: true, says: [] },
+  { renew: false, says: ['A ttl of 1 s is enough.'] },
+])(
+  'advice() judges a ttl by the hold times only without renewal (renew: $renew)',
+  async ({ renew, says }) => {
+    stoppedClock();
+    await using holdfast = Holdfast.inMemory({ ttlMs: 1_000, renew });
+    await holdfast.lock('a').use(() => {});
+    expect(holdfast.advice()[0]?.text.slice(1)).toEqual(says);
+  },
+);
+
+test('advice() reports a renewed lease that the server has lost', async () => {
+  await using holdfast = Holdfast.inMemory();
+  const lease = await holdfast.lock('a').acquire();
+  await holdfast.lock('a').forceRelease(lease.fencingToken);
+  await lease.renew();
+  expect(holdfast.advice()[0]?.text).toContainEqual(expect.stringMatching(/^1 lease was lost on the server/));
 });
 
 const WAITS: Record<string, (holdfast: Holdfast, signal: AbortSignal) => Promise<unknown>> = {
