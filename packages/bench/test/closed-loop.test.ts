@@ -73,3 +73,9 @@ test('counts only holds above the limit as overlaps', () => {
 test('the utilisation of a semaphore is per permit', () => {
   expect(summarize([[turn(1_000, 1_000, 2_000)]], WINDOW, 2).use).toBe(0.5);
 });
+
+test('a weighted hold counts with all its permits, against the limit and in the utilisation', () => {
+  const workers = [60, 40].map((permits) => [{ ...turn(1_000, 1_000, 1_500), permits }]);
+  expect(summarize(workers, WINDOW, 100)).toMatchObject({ violations: 0, use: 0.5 });
+  expect(summarize(workers, WINDOW, 99).violations).toBe(1);
+});

@@ -48,7 +48,7 @@ test('a quick run covers every part, library and target', {
     'script',
   ])
     expect(measured).toContain(id);
-  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(10);
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(18);
   expect(stderr).toContain('market: round 1 of 3 …');
 });
 

@@ -7,14 +7,14 @@ import { recordUnhandled, unhandled } from '../bounded.ts';
 import { connect } from '../clients.ts';
 import { nowMs } from '../clock.ts';
 import { countSent } from '../count-sent.ts';
-import { type Lock, messageOf, type Release } from '../libraries/contender.ts';
+import { messageOf, type Release, type Weighted } from '../libraries/contender.ts';
 import { contenderOf } from '../libraries/index.ts';
+import { assignment } from '../serve.ts';
 import type { Assignment, Finished } from './closed-loop.ts';
 import type { Turn } from './turn.ts';
 
-const { ports, contender, name, workers, holdMs, ttlMs, kind, limit } = JSON.parse(
-  process.env.ASSIGNMENT ?? '{}',
-) as Assignment;
+const { ports, contender, name, index, workers, holdMs, ttlMs, kind, limit, weights, warmUpApart } =
+  assignment<Assignment>();
 const sent = countSent();
 recordUnhandled();
 let lastFailure: string | undefined;
@@ -24,13 +24,15 @@ const SETTLED_MS = 1_000;
 /** Until then the hold time is 0. V8 only compiles hot code, which would take minutes with holds of 20 ms. */
 let holdsFrom = Number.POSITIVE_INFINITY;
 
-async function open(): Promise<Lock> {
+async function open(): Promise<Weighted> {
   const one = contenderOf(contender);
-  if (kind === 'quorum') {
+  if (kind === 'quorum' || kind === 'quorum-semaphore') {
     const { Redis } = await import('ioredis');
     const nodes = ports.map((port) => new Redis({ port }));
     await Promise.all(nodes.map((node) => node.ping()));
-    return await required(one.quorum?.(nodes));
+    return await required<Weighted>(
+      kind === 'quorum' ? one.quorum?.(nodes) : one.quorumSemaphore?.(nodes, limit),
+    );
   }
   const client = await connect(one.on[0] ?? 'ioredis6', ports[0] ?? 0);
   if (kind === 'semaphore') return await required(one.semaphore?.(client, { ttlMs, limit, renew: true }));
@@ -42,11 +44,13 @@ async function required<T>(opened: Promise<T> | undefined): Promise<T> {
   return await opened;
 }
 
-async function worker({ acquire }: Lock, turns: Turn[]): Promise<never> {
+async function worker({ acquire }: Weighted, serial: number, turns: Turn[]): Promise<never> {
+  const permits = weights?.[serial % weights.length] ?? 1;
+  while (warmUpApart && nowMs() < holdsFrom) await (await acquire(`${name}:${serial}`, permits))();
   for (;;) {
-    const turn: Turn = { requestedAt: nowMs(), failedAt: [] };
+    const turn: Turn = { requestedAt: nowMs(), permits, failedAt: [] };
     turns.push(turn);
-    const release = await acquireWithRetry(acquire, turn);
+    const release = await acquireWithRetry(() => acquire(name, permits), turn);
     turn.acquiredAt = nowMs();
     if (holdMs > 0 && turn.acquiredAt >= holdsFrom) await sleep(holdMs);
     turn.releasedAt = nowMs();
@@ -57,10 +61,10 @@ async function worker({ acquire }: Lock, turns: Turn[]): Promise<never> {
   }
 }
 
-async function acquireWithRetry(acquire: Lock['acquire'], turn: Turn): Promise<Release> {
+async function acquireWithRetry(acquire: () => Promise<Release>, turn: Turn): Promise<Release> {
   for (;;) {
     try {
-      return await acquire(name);
+      return await acquire();
     } catch (error) {
       turn.failedAt.push(nowMs());
       lastFailure = messageOf(error);
@@ -73,7 +77,7 @@ async function acquireWithRetry(acquire: Lock['acquire'], turn: Turn): Promise<R
 async function run({ from, until }: { from: number; until: number }): Promise<void> {
   const turns = Array.from({ length: workers }, (): Turn[] => []);
   holdsFrom = from - SETTLED_MS;
-  for (const own of turns) void worker(lock, own);
+  for (const [i, own] of turns.entries()) void worker(lock, index * workers + i, own);
   await sleep(from - nowMs());
   const before = { ...sent };
   await sleep(until - nowMs());

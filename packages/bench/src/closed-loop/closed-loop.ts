@@ -2,24 +2,31 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RedisProcess, startWorker, type Worker } from '@holdfast/testkit';
 import { nowMs } from '../clock.ts';
-import { type Contender, messageOf } from '../libraries/contender.ts';
+import { type Contender, messageOf, originalId } from '../libraries/contender.ts';
 import { serverUsage, usageBetween } from '../server-usage.ts';
 import { sum } from '../stats.ts';
 import { type Contended, summarize } from './summary.ts';
 import type { Turn } from './turn.ts';
 
 export interface ClosedLoop {
-  readonly kind: 'lock' | 'semaphore' | 'quorum';
+  readonly kind: 'lock' | 'semaphore' | 'quorum' | 'quorum-semaphore';
   readonly processes: number;
   /** In each process. */
   readonly workers: number;
   readonly holdMs: number;
   /** Unmeasured time in which connections open, scripts load and V8 compiles. */
   readonly warmUpMs: number;
+  /**
+   * Gives each worker its own name while it warms up without holding. Contention at that pace leaves stray
+   * votes on the nodes of a quorum, which can block a library until they expire.
+   */
+  readonly warmUpApart?: true;
   readonly runMs: number;
   readonly ttlMs: number;
   /** The semaphore's limit; 1 for a lock. */
   readonly limit: number;
+  /** For `quorum-semaphore`: the permits that a worker takes, dealt out to the workers in turn. Default 1. */
+  readonly weights?: readonly number[];
 }
 
 /** Handed to a worker when it starts. */
@@ -27,6 +34,8 @@ export interface Assignment extends ClosedLoop {
   readonly contender: string;
   readonly ports: readonly number[];
   readonly name: string;
+  /** The number of this process, from 0. */
+  readonly index: number;
 }
 
 export interface Finished {
@@ -59,17 +68,18 @@ const START_WITHIN_MS = 60_000;
 const END_WITHIN_MS = 15_000;
 let runs = 0;
 
+/** @param ports where the workers reach the servers */
 export async function runClosedLoop(
   { id }: Contender,
   servers: readonly RedisProcess[],
   workload: ClosedLoop,
+  ports: readonly number[] = servers.map(({ port }) => port),
 ): Promise<Outcome<ClosedLoopResult>> {
-  const ports = servers.map(({ port }) => port);
   const name = `bench:loop:${id}:${++runs}`;
-  const ASSIGNMENT = JSON.stringify({ ...workload, contender: id, ports, name } satisfies Assignment);
-  const processes = Array.from({ length: workload.processes }, () =>
-    startWorker(SCRIPT, { env: { ASSIGNMENT } }),
-  );
+  const processes = Array.from({ length: workload.processes }, (_, index) => {
+    const assignment: Assignment = { ...workload, contender: originalId(id), ports, name, index };
+    return startWorker(SCRIPT, { env: { ASSIGNMENT: JSON.stringify(assignment) } });
+  });
   try {
     return { measured: await run(processes, servers, workload) };
   } catch (error) {

@@ -1,5 +1,5 @@
 /** Statistics of all workers' turns within the measured window. */
-import { jain, median, quantile } from '../stats.ts';
+import { jain, median, quantile, sum } from '../stats.ts';
 import type { Turn } from './turn.ts';
 
 export interface Window {
@@ -28,7 +28,7 @@ export interface Contended {
   readonly violations: number;
 }
 
-/** @param workers each worker's turns, including the warm-up  @param limit the maximum number of holders */
+/** @param workers each worker's turns, including the warm-up  @param limit the number of permits */
 export function summarize(workers: readonly (readonly Turn[])[], window: Window, limit = 1): Contended {
   const turns = workers.flat();
   const waits = turns.flatMap((turn) => waitWithin(turn, window));
@@ -64,26 +64,28 @@ function waitWithin(
 }
 
 function heldWithin(turns: readonly Turn[], { from, until }: Window): number {
-  const parts = holdsOf(turns).map(([start, end]) => Math.min(end, until) - Math.max(start, from));
-  return parts.reduce((sum, part) => sum + Math.max(part, 0), 0);
+  const parts = holdsOf(turns).map(
+    ([start, end, permits = 1]) => permits * (Math.min(end, until) - Math.max(start, from)),
+  );
+  return sum(parts.map((part) => Math.max(part, 0)));
 }
 
-type Hold = readonly [start: number, end: number];
+type Hold = readonly [start: number, end: number, permits?: number];
 
 function holdsOf(turns: readonly Turn[]): Hold[] {
-  return turns.flatMap(({ acquiredAt, releasedAt = Number.POSITIVE_INFINITY }) =>
-    acquiredAt === undefined ? [] : [[acquiredAt, releasedAt] as const],
+  return turns.flatMap(({ acquiredAt, releasedAt = Number.POSITIVE_INFINITY, permits = 1 }) =>
+    acquiredAt === undefined ? [] : [[acquiredAt, releasedAt, permits] as const],
   );
 }
 
 /** A hold is recorded from after its grant to before its release, so every overlap is real. */
 export function countOverlaps(holds: readonly Hold[], limit = 1): number {
   let overlaps = 0;
-  let lasting: number[] = [];
-  for (const [start, end] of [...holds].sort(([a], [b]) => a - b)) {
-    lasting = lasting.filter((other) => other > start);
-    if (lasting.length >= limit) overlaps++;
-    lasting.push(end);
+  let lasting: Hold[] = [];
+  for (const hold of [...holds].sort(([a], [b]) => a - b)) {
+    const [start] = hold;
+    lasting = [...lasting.filter(([, end]) => end > start), hold];
+    if (sum(lasting.map(([, , permits = 1]) => permits)) > limit) overlaps++;
   }
   return overlaps;
 }

@@ -27,6 +27,7 @@ export interface Contender {
   lock?(client: Client, options: LockOptions): Promise<Lock>;
   /** Locks on several independent servers, the nodes. */
   quorum?(nodes: readonly Redis[]): Promise<Lock>;
+  quorumSemaphore?(nodes: readonly Redis[], limit: number): Promise<Weighted>;
   semaphore?(client: Client, options: SemaphoreOptions): Promise<Semaphore>;
 }
 
@@ -58,6 +59,12 @@ export interface Lock {
 export interface Semaphore extends Lock {
   /** Resolves with `undefined` when no permit is free now. */
   tryAcquire(name: string): Promise<Release | undefined>;
+}
+
+/** A semaphore whose callers may take several permits. */
+export interface Weighted {
+  /** Rejects when the library gives up. */
+  acquire(name: string, permits: number): Promise<Release>;
 }
 
 /** The default of Holdfast and redis-semaphore, used for all libraries. */

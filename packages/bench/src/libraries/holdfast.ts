@@ -1,5 +1,6 @@
 import type { HoldfastOptions } from 'holdfast';
-import { type Contender, TTL_MS } from './contender.ts';
+import type { Redis } from 'ioredis';
+import { type Contender, TTL_MS, type Weighted } from './contender.ts';
 
 /** The default of ten seconds is too short for a queue of 10,000 waiters. */
 const WAIT_MS = 600_000;
@@ -36,6 +37,17 @@ const withOptions = (options: HoldfastOptions): Pick<Contender, 'lock' | 'semaph
   },
 });
 
+async function weighted(servers: Redis | readonly Redis[], limit: number): Promise<Weighted> {
+  const { Holdfast } = await import('holdfast');
+  const instance = new Holdfast(servers);
+  return {
+    async acquire(name, permits) {
+      const lease = await instance.semaphore(name, { limit, ttlMs: TTL_MS }).acquire({ permits });
+      return () => lease.release();
+    },
+  };
+}
+
 const about = {
   role: 'holdfast',
   package: 'holdfast',
@@ -59,6 +71,15 @@ export const holdfast: Contender = {
       close: () => instance.close(),
     };
   },
+  quorumSemaphore: weighted,
+};
+
+/** Uses only the first node, without the quorum's protocol. Shows what that protocol costs. */
+export const holdfastOnOneServer: Contender = {
+  ...about,
+  id: 'holdfast-one-server',
+  label: 'Holdfast, one server',
+  quorumSemaphore: ([first], limit) => weighted(first as Redis, limit),
 };
 
 /** Shows what `AsyncLocalStorage` costs. */

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import type { LockOptions } from 'redis-semaphore';
 import { type Client, ioredisOf } from '../clients.ts';
-import { type Contender, type Lock, type SemaphoreOptions, TTL_MS } from './contender.ts';
+import { type Contender, type Lock, type SemaphoreOptions, TTL_MS, type Weighted } from './contender.ts';
 
 /** Its default is 10 ms. */
 const BEST: LockOptions = { retryInterval: 2 };
@@ -37,6 +37,25 @@ async function quorum(nodes: readonly Redis[], options: LockOptions): Promise<Lo
   return locks((name) => new RedlockMutex([...nodes], name, optionsOf(TTL_MS, options)));
 }
 
+async function quorumSemaphore(
+  nodes: readonly Redis[],
+  limit: number,
+  options: LockOptions,
+): Promise<Weighted> {
+  const { RedlockMultiSemaphore, RedlockSemaphore } = await import('redis-semaphore');
+  const all = optionsOf(TTL_MS, options);
+  return {
+    async acquire(name, permits) {
+      const hold =
+        permits === 1
+          ? new RedlockSemaphore([...nodes], name, limit, all)
+          : new RedlockMultiSemaphore([...nodes], name, limit, permits, all);
+      await hold.acquire();
+      return () => hold.release();
+    },
+  };
+}
+
 async function semaphore(client: Client, { ttlMs, limit, renew }: SemaphoreOptions, options: LockOptions) {
   const { Semaphore } = await import('redis-semaphore');
   const all = optionsOf(ttlMs, { ...options, ...(!renew && { refreshInterval: 0 }) });
@@ -59,6 +78,7 @@ const withOptions = (options: LockOptions) =>
     semaphoreCommands: { evalsha: 1, zrem: 1 },
     lock: (client, { ttlMs }) => lock(client, ttlMs, options),
     quorum: (nodes) => quorum(nodes, options),
+    quorumSemaphore: (nodes, limit) => quorumSemaphore(nodes, limit, options),
     semaphore: (client, given) => semaphore(client, given, options),
   }) satisfies Partial<Contender>;
 

@@ -8,6 +8,7 @@ import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
 import { singleFlight } from './single-flight.ts';
+import { threeNodes } from './three-nodes.ts';
 import { tightLoop } from './tight-loop.ts';
 import { freeSemaphore, otherClients, uncontended } from './uncontended.ts';
 import { weight } from './weight.ts';
@@ -32,6 +33,7 @@ export const parts: readonly Part[] = [
   recovery,
   semaphore,
   quorum,
+  threeNodes,
   dropIns,
 ];
 

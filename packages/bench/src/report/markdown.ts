@@ -3,13 +3,17 @@ import type { Column, Row, Table } from '../part.ts';
 import type { Result } from '../run.ts';
 import { figureText } from './figures.ts';
 
-/** The first column is aligned left, the others right. */
-export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const alignment = head.map((_, i) => (i === 0 ? '---' : '--:'));
+/** The first `labels` columns are aligned left, the others right. */
+export function markdownTable(
+  head: readonly string[],
+  rows: readonly (readonly string[])[],
+  labels = 1,
+): string {
+  const alignment = head.map((_, i) => (i < labels ? '---' : '--:'));
   return [head, alignment, ...rows].map((cells) => `|${cells.join('|')}|`).join('\n');
 }
 
-const labelOf = ({ role, label }: Row): string => (role === 'holdfast' ? `**${label}**` : label);
+export const labelOf = ({ role, label }: Row): string => (role === 'holdfast' ? `**${label}**` : label);
 
 export const atCommit = (commit: string | undefined): string => (commit ? ` at commit ${commit}` : '');
 

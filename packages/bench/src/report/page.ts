@@ -3,10 +3,15 @@
  * is left alone.
  */
 import type { Result } from '../run.ts';
+import { figureText } from './figures.ts';
 import { headlineOf, noiseText } from './headline.ts';
-import { atCommit, markdownTable } from './markdown.ts';
+import { atCommit, labelOf, markdownTable } from './markdown.ts';
 
-const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = { headline, machine };
+const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
+  headline,
+  quorum,
+  machine,
+};
 
 export function fillPage(page: string, results: readonly Result[]): string {
   return page.replace(
@@ -14,7 +19,7 @@ export function fillPage(page: string, results: readonly Result[]): string {
     (_, start: string, name: string, end: string) => {
       const block = BLOCKS[name];
       if (block === undefined) throw new Error(`docs/internals/benchmarks.md: unknown block ${name}`);
-      return [start, block(results), end].join('\n\n');
+      return [start, block(results), end].filter(Boolean).join('\n\n');
     },
   );
 }
@@ -22,6 +27,20 @@ export function fillPage(page: string, results: readonly Result[]): string {
 function headline(results: readonly Result[]): string {
   const figures = headlineOf(results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables)));
   return `${markdownTable(figures.head, figures.rows)}\n\n${noiseText(figures)}`;
+}
+
+/** The workloads over three nodes in one table. Empty if they have not been saved. */
+function quorum(results: readonly Result[]): string {
+  const tables = results.flatMap(({ parts }) => parts).find(({ id }) => id === 'three-nodes')?.tables ?? [];
+  if (tables[0] === undefined) return '';
+  const rows = tables.flatMap(({ title, columns, rows }) =>
+    rows.map((row, i) => [
+      i === 0 ? title : '',
+      labelOf(row),
+      ...columns.map((column) => figureText(row, column)),
+    ]),
+  );
+  return markdownTable(['workload', 'library', ...tables[0].columns.map(({ label }) => label)], rows, 2);
 }
 
 /** Above this share of the CPU time, other programs distort the results. */
@@ -34,6 +53,7 @@ const TOPICS: Readonly<Record<string, string>> = {
   'free-semaphore': 'the free semaphore',
   'busy-semaphore': 'the busy semaphores',
   flood: 'the flood',
+  'three-nodes': 'the quorum',
   market: 'the marketplace',
   weight: 'the cold start',
 };
