@@ -7,8 +7,18 @@ export const NETWORK_LABELS: Readonly<Record<Network, string>> = {
   lan: '2 ms round trip',
 };
 
-/** The proxy and the server add the rest of the 2 ms. */
-const DELAY_MS = 1.7;
+/** What the proxy and the server add to a round trip. */
+const OVERHEAD_MS = 0.3;
+
+/** The delay that makes a round trip take about this long. */
+export const delayFor = (roundTripMs: number): number => Math.max(0, roundTripMs - OVERHEAD_MS);
+
+const DELAY_MS = delayFor(2);
+
+/** Asks for the proxy's CPU time if it has no route. */
+export interface Job {
+  readonly route?: Route;
+}
 
 export interface Route {
   readonly port: number;
@@ -22,16 +32,19 @@ export interface Link extends AsyncDisposable {
 export interface DelayProxy extends AsyncDisposable {
   /** Adds a route to the server on that port of 127.0.0.1. One call at a time. */
   portsTo(port: number): Promise<Link['ports']>;
+  /** The CPU time that the proxy has used so far. */
+  cpuUs(): Promise<number>;
 }
 
 /** Starts a proxy in a process of its own. */
 export function startProxy(delayMs = DELAY_MS): DelayProxy {
-  const proxy = new Pool<object, Route, number>('link/proxy-worker.js', [{}]);
+  const proxy = new Pool<object, Job, number>('link/proxy-worker.js', [{}]);
   return {
     async portsTo(port) {
-      const [lan] = await proxy.run({ port, delayMs });
+      const [lan] = await proxy.run({ route: { port, delayMs } });
       return { loopback: port, lan };
     },
+    cpuUs: async () => (await proxy.run({}))[0],
     [Symbol.asyncDispose]: () => proxy[Symbol.asyncDispose](),
   };
 }

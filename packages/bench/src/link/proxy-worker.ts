@@ -5,9 +5,9 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { Worker } from 'node:worker_threads';
-import { nowMs } from '../clock.ts';
+import { cpuUs, nowMs } from '../clock.ts';
 import { serve } from '../serve.ts';
-import type { Route } from './link.ts';
+import type { Job, Route } from './link.ts';
 
 const queue: { readonly dueAt: number; readonly deliver: () => void }[] = [];
 const timer = new Worker(new URL('./timer-worker.js', import.meta.url));
@@ -23,7 +23,8 @@ function delay(ms: number, deliver: () => void): void {
   if (queue.push({ dueAt, deliver }) === 1) timer.postMessage(dueAt);
 }
 
-serve(async ({ port, delayMs }: Route) => {
+/** Resolves with the port of the new route. */
+async function listen({ port, delayMs }: Route): Promise<number> {
   const proxy = createServer({ noDelay: true }, (client) => {
     const server = connect({ host: '127.0.0.1', port, noDelay: true });
     client.on('data', (data) => delay(delayMs, () => server.write(data)));
@@ -32,4 +33,6 @@ serve(async ({ port, delayMs }: Route) => {
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   return (proxy.address() as AddressInfo).port;
-});
+}
+
+serve(async ({ route }: Job) => (route === undefined ? cpuUs() : await listen(route)));
