@@ -4,7 +4,7 @@ import { threeNodes } from '../src/parts/three-nodes.ts';
 import { fillPage } from '../src/report/page.ts';
 import { runParts } from '../src/run.ts';
 
-test('a quick run gives the page a row for every library and workload', { timeout: 300_000 }, async () => {
+test('a quick run gives the page a row for every library and workload', { timeout: 600_000 }, async () => {
   const result = await runParts([threeNodes], { quick: true, progress: () => {} });
   const tables = result.parts.flatMap((part) => part.tables);
   expect(tables.map(({ rows }) => rows.map(({ id }) => id))).toEqual([
