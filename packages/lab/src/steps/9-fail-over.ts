@@ -13,7 +13,7 @@ export const failOver: Step = {
   id: '9',
   name: 'fail-over',
   about:
-    'Replication is asynchronous, so a failover can lose a lock and admit a second holder. A quorum, as in the Redlock algorithm, helps as long as no server loses its data. A paused client can always write late; only the resource can reject that write, using a fencing token. Martin Kleppmann’s critique, “How to do distributed locking”, objects that Redlock has no such token and depends on timing. Redlock’s author, Salvatore Sanfilippo, replies in “Is Redlock safe?” that the lock’s random value allows a compare-and-set, and that operators can prevent clock jumps.',
+    'Replication is asynchronous, so a failover can lose a lock and admit a second holder. A quorum, as in the Redlock algorithm, helps as long as no server loses its data. Five servers survive two failures where three survive one, but they cost five independent machines with persistence, and five connections in each client. Every acquire, renewal and release goes to all five, which is five times the commands of one server, and waits for the third reply. A paused client can always write late; only the resource can reject that write, using a fencing token. Martin Kleppmann’s critique, “How to do distributed locking”, objects that Redlock has no such token and depends on timing. Redlock’s author, Salvatore Sanfilippo, replies in “Is Redlock safe?” that the lock’s random value allows a compare-and-set, and that operators can prevent clock jumps.',
   scenarios: [],
   scripts: [
     {
