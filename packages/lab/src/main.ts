@@ -4,6 +4,7 @@ import { runToEnd } from '@holdfast/example-common';
 import type { Market } from './cli/market.ts';
 import { cli } from './cli/program.ts';
 import { expectations } from './market/expectations.ts';
+import { findings } from './market/findings.ts';
 import { runMarket } from './market/market.ts';
 import { marketLegend, marketTable } from './market/table.ts';
 import { steps } from './steps/index.ts';
@@ -13,6 +14,7 @@ const market: Market = {
   table: marketTable,
   legend: marketLegend,
   expectations,
+  findings,
 };
 
 await runToEnd((cleanup) => cli(process.argv.slice(2), { steps, market }, cleanup));

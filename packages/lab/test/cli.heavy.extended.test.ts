@@ -38,7 +38,7 @@ describe('help', () => {
     ['the program', [], ['list', 'run', 'play', 'market', 'exports none']],
     ['list', ['list'], ['steps and their scenarios']],
     ['run', ['run'], ['--seed', '--max-orders', '--json', '--html', 'REDIS_URL is never used', 'NO_COLOR']],
-    ['market', ['market'], ['--seconds', '--json', '--html', 'default: 5']],
+    ['market', ['market'], ['--seconds', '--json', '--html', '--round-trip', 'default: 3']],
   ])('of %s', async (_, args, words) => {
     const { code, stdout, stderr } = await run([...args, '--help']);
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });

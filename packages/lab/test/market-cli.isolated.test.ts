@@ -23,6 +23,7 @@ const market: Market = {
   table: ({ cells }, width) => `table of ${cells.length} in ${width}`,
   legend: () => ['what it is'],
   expectations: () => MARKET.expectations,
+  findings: () => [],
 };
 
 async function run(...args: string[]) {
@@ -94,3 +95,29 @@ test.each([['market'], ['run', '0', '--market']])(
     for (const text of [stdout, html]) expect(text).toContain('WATCH at 5+1 failed: a worker died');
   },
 );
+
+test('market says who won in the terminal, in JSON and on the page', async () => {
+  vi.spyOn(market, 'findings').mockReturnValue(MARKET.findings);
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
+  const { stdout } = await run('market', '--html', join(folder, 'lab.html'));
+  const html = readFileSync(join(folder, 'lab.html'), 'utf8');
+  rmSync(folder, { recursive: true });
+  for (const text of [stdout, html]) expect(text).toMatch(/One of them wins .*Why: it is faster/s);
+  expect(JSON.parse((await run('market', '--json')).stdout).findings).toEqual(MARKET.findings);
+});
+
+test.each([
+  { args: ['market'], roundTripMs: 2 },
+  { args: ['market', '--round-trip', '0'], roundTripMs: 0 },
+  { args: ['run', '0', '--market', '--round-trip', '0.5'], roundTripMs: 0.5 },
+])('$args measures with a round trip of $roundTripMs ms', async ({ args, roundTripMs }) => {
+  const measure = vi.spyOn(market, 'run');
+  await run(...args);
+  expect(measure).toHaveBeenCalledWith(expect.objectContaining({ roundTripMs }));
+});
+
+test.each(['', '-1', '101', '2ms'])('market rejects the round trip "%s"', async (text) => {
+  const { code, stderr } = await run('market', '--round-trip', text);
+  expect(code).toBe(2);
+  expect(stderr).toContain('Expected a number of milliseconds from 0 to 100.');
+});

@@ -53,7 +53,7 @@ describe('a short run of every strategy', () => {
       ...result,
       cells: result.cells.map((cell) => ({ ...cell, othersShare: 0 })),
     });
-    expect(said).toHaveLength(9);
+    expect(said).toHaveLength(4);
     for (const { holds, text, why } of said) {
       expect(text).toMatch(holds ? /^holds: .*\d/ : /^does not hold: .*\d/);
       expect(why === undefined).toBe(holds);
@@ -71,6 +71,27 @@ describe('a short run of every strategy', () => {
     expect(told.at(-1)).toEqual({ done: 12, of: 12, now: undefined });
   });
 });
+
+test(
+  'the last load runs again over the network, where every command takes the round trip',
+  async () => {
+    const load = { listers: 2, buyers: 1 };
+    const loads = [{ listers: 1, buyers: 1 }, load];
+    const { cells, failures } = await runMarket({
+      seconds: 0.3,
+      roundTripMs: 50,
+      loads,
+      strategies: ['chapter-item'],
+    });
+    expect(failures).toEqual([]);
+    expect(cells.map(({ roundTripMs }) => roundTripMs)).toEqual([undefined, undefined, 50]);
+    expect(cells[2]?.load).toEqual(load);
+    expect(cells[2]?.checked.listed).toBeGreaterThan(0);
+    // A listing takes four round trips, so each lister completes at most two in 0.3 s.
+    expect(cells[2]?.listed).toBeLessThanOrEqual(4);
+  },
+  SLOW_MACHINE_MS,
+);
 
 test('a WATCH purchase retries after a concurrent change', async () => {
   await using server = await startServer();

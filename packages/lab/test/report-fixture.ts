@@ -83,4 +83,5 @@ export const MARKET: MarketReport = {
     { holds: true, text: `Retries fall to 0 ${EVIL}` },
     { holds: false, text: 'Holdfast is ahead.', why: `as ${EVIL}` },
   ],
+  findings: [{ text: `One of them wins ${EVIL}`, why: `it is faster ${EVIL}` }],
 };

@@ -1,8 +1,9 @@
 /** `holdfast-lab market`. */
 import { bad, type Cleanup, dim, good, jsonDocument } from '@holdfast/example-common';
+import { type Setting, settingOf } from '../market/setting.ts';
 import { wrap } from '../report/format.ts';
 import { chapterComparison } from '../report/market-comparison.ts';
-import type { Expectation, MarketFigures, MarketReport } from '../report/market-report.ts';
+import type { Expectation, Finding, MarketFigures, MarketReport } from '../report/market-report.ts';
 import { outcomesOf } from '../report/market-view.ts';
 import { page } from '../report/page.ts';
 import { checkHtmlFile, writeHtmlFile } from './html-file.ts';
@@ -12,19 +13,24 @@ import { screenWidth } from './screen.ts';
 import { findOwnServer } from './server.ts';
 
 export interface Market {
-  run(options: { seconds: number; onProgress: (progress: MarketProgress) => void }): Promise<MarketFigures>;
+  run(options: {
+    seconds: number;
+    roundTripMs: number;
+    onProgress: (progress: MarketProgress) => void;
+  }): Promise<MarketFigures>;
   /** @param width in characters */
   table(result: MarketFigures, width: number): string;
   /** The sentences that explain the table. */
   legend(result: MarketFigures): readonly string[];
   expectations(result: MarketFigures): readonly Expectation[];
+  findings(result: MarketFigures): readonly Finding[];
 }
 
 interface MarketProgress {
   readonly done: number;
   readonly of: number;
   /** The cell that begins now; `undefined` at the end. */
-  readonly now: { readonly label: string; readonly load: MarketFigures['cells'][number]['load'] } | undefined;
+  readonly now: (Setting & { readonly label: string }) | undefined;
 }
 
 export async function marketCommand(
@@ -33,7 +39,7 @@ export async function marketCommand(
   cleanup: Cleanup,
 ): Promise<number> {
   checkHtmlFile(options.html);
-  const measured = await measureMarket(market, options.seconds, cleanup);
+  const measured = await measureMarket(market, options, cleanup);
   process.stdout.write(options.json ? jsonDocument(marketJson(measured)) : marketText(market, measured));
   writeHtmlFile(options.html, () => page({ market: measured }));
   // An expectation about times that does not hold is not a failure.
@@ -42,7 +48,7 @@ export async function marketCommand(
 
 export async function measureMarket(
   market: Market,
-  seconds: number,
+  { seconds, roundTrip }: MarketOptions,
   cleanup: Cleanup,
 ): Promise<MarketReport> {
   await findOwnServer();
@@ -51,25 +57,32 @@ export async function measureMarket(
   const onProgress = ({ of, now }: MarketProgress) => {
     progress?.end();
     progress ??= new Progress(of);
-    if (now) progress.begin(`${now.label}, ${now.load.listers}+${now.load.buyers}`);
+    if (now) progress.begin(`${now.label}, ${settingOf(now)}`);
   };
-  const result = await market.run({ seconds, onProgress });
-  return { result, expectations: market.expectations(result) };
+  const result = await market.run({ seconds, roundTripMs: roundTrip, onProgress });
+  return { result, expectations: market.expectations(result), findings: market.findings(result) };
 }
 
-export function marketJson({ result, expectations }: MarketReport): object {
-  return { ...result, expectations };
+export function marketJson({ result, expectations, findings }: MarketReport): object {
+  return { ...result, expectations, findings };
 }
 
 export function marketText(market: Market, report: MarketReport): string {
   const { result } = report;
-  const held = outcomesOf(report).flatMap(({ holds, text, why }) => {
-    const [first = '', ...more] = wrap(text, screenWidth() - 2);
-    const reason = why === undefined ? [] : wrap(`Why: ${why}`, screenWidth() - 2).map(dim);
-    return [`${holds ? good('✓') : bad('✗')} ${first}`, ...[...more, ...reason].map((line) => `  ${line}`)];
-  });
+  const held = outcomesOf(report).flatMap((one) => item(one.holds ? good('✓') : bad('✗'), one));
+  const found = report.findings.flatMap((one) => item('•', one));
   const legend = market.legend(result).flatMap((sentence) => wrap(sentence, screenWidth()));
   const comparison = chapterComparison(result).flatMap((sentence) => wrap(sentence, screenWidth()));
-  const ending = comparison.length > 0 ? [...comparison, '', ...held] : held;
-  return `${[market.table(result, screenWidth()), ...legend, '', ...ending].join('\n')}\n`;
+  const paragraphs = [[market.table(result, screenWidth()), ...legend], comparison, held, found];
+  return `${paragraphs
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n')}\n`;
+}
+
+/** The lines of one verdict in a list. */
+function item(mark: string, { text, why }: Pick<Expectation, 'text' | 'why'>): string[] {
+  const [first = '', ...more] = wrap(text, screenWidth() - 2);
+  const reason = why === undefined ? [] : wrap(`Why: ${why}`, screenWidth() - 2).map(dim);
+  return [`${mark} ${first}`, ...[...more, ...reason].map((line) => `  ${line}`)];
 }

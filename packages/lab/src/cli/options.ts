@@ -1,22 +1,23 @@
 import { InvalidArgumentError } from 'commander';
-import { MAX_SECONDS } from '../market/market.ts';
+import { MAX_ROUND_TRIP_MS, MAX_SECONDS } from '../market/market.ts';
 
 interface Output {
   readonly json?: true;
   readonly html?: string;
 }
 
-export interface RunOptions extends Output {
+export interface RunOptions extends MarketOptions {
   readonly seed: number;
   /** `undefined` = the default, which is smaller if all steps run. */
   readonly maxOrders?: number;
   readonly market?: true;
-  readonly seconds: number;
 }
 
 export interface MarketOptions extends Output {
   /** How long each cell runs. */
   readonly seconds: number;
+  /** Of the second network, in ms. 0 leaves that network out. */
+  readonly roundTrip: number;
 }
 
 export function parseWholeNumber(text: string): number {
@@ -34,4 +35,10 @@ export function seconds(text: string): number {
   const value = Number(text);
   if (text.trim() !== '' && value > 0 && value <= MAX_SECONDS) return value;
   throw new InvalidArgumentError(`Expected a number of seconds, greater than 0 and at most ${MAX_SECONDS}.`);
+}
+
+export function roundTrip(text: string): number {
+  const value = Number(text);
+  if (text.trim() !== '' && value >= 0 && value <= MAX_ROUND_TRIP_MS) return value;
+  throw new InvalidArgumentError(`Expected a number of milliseconds from 0 to ${MAX_ROUND_TRIP_MS}.`);
 }

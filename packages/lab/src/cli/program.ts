@@ -1,6 +1,7 @@
 /** Defines the commands and their options. */
 import type { Cleanup } from '@holdfast/example-common';
 import { Command, CommanderError } from 'commander';
+import { DEFAULT_SECONDS } from '../market/market.ts';
 import type { Lab } from './lab.ts';
 import { listTable } from './list.ts';
 import { marketCommand } from './market.ts';
@@ -9,12 +10,13 @@ import {
   parsePositiveInteger,
   parseWholeNumber,
   type RunOptions,
+  roundTrip,
   seconds,
 } from './options.ts';
 import { playCommand } from './play.ts';
 import { ALL_STEPS_BOUND, DEFAULT_BOUND, runCommand } from './run.ts';
 
-const CELL_S = 5;
+const ROUND_TRIP_MS = 2;
 
 const OWN_SERVER = `
 Starts a temporary redis-server or valkey-server, from PATH or else unpacked
@@ -74,7 +76,13 @@ function programOf(lab: Lab, cleanup: Cleanup, ended: (code: number) => void): C
       parsePositiveInteger,
     )
     .option('--market', 'also run the marketplace benchmark')
-    .option('--seconds <n>', 'marketplace duration per strategy and load', seconds, CELL_S)
+    .option('--seconds <n>', 'marketplace duration per strategy and load', seconds, DEFAULT_SECONDS)
+    .option(
+      '--round-trip <ms>',
+      "round trip of the marketplace's simulated network; 0 for none",
+      roundTrip,
+      ROUND_TRIP_MS,
+    )
     .addHelpText('after', OWN_SERVER + CODES)
     .action(async (names: string[], options: RunOptions) =>
       ended(await runCommand(lab, names, options, cleanup)),
@@ -88,8 +96,16 @@ function programOf(lab: Lab, cleanup: Cleanup, ended: (code: number) => void): C
     .addHelpText('after', OWN_SERVER + CODES)
     .action((names: string[], { html }: { html: string }) => playCommand(lab.steps, names, html, cleanup));
   withOutput(program.command('market'))
-    .description('benchmark locking strategies on a marketplace under three loads')
-    .option('--seconds <n>', 'duration per strategy and load', seconds, CELL_S)
+    .description(
+      'benchmark locking strategies on a marketplace under three loads, and over a simulated network',
+    )
+    .option('--seconds <n>', 'duration per strategy and load', seconds, DEFAULT_SECONDS)
+    .option(
+      '--round-trip <ms>',
+      'round trip of the network over which the heaviest load runs again; 0 for loopback only',
+      roundTrip,
+      ROUND_TRIP_MS,
+    )
     .addHelpText('after', OWN_SERVER + CODES)
     .action(async (options: MarketOptions) => ended(await marketCommand(lab, options, cleanup)));
   return program;

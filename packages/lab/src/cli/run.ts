@@ -27,7 +27,7 @@ export async function runCommand(
     chosen.length > 1 && chosen.length === steps.length ? ALL_STEPS_BOUND : DEFAULT_BOUND;
   const { seed, maxOrders = ordersByDefault, json = false } = options;
   const run = await exploreSteps(chosen, { seed, maxOrders, silent: json }, cleanup);
-  const measured = options.market && (await measureMarket(market, options.seconds, cleanup));
+  const measured = options.market && (await measureMarket(market, options, cleanup));
   if (json) process.stdout.write(jsonDocument({ ...run, ...(measured && { market: marketJson(measured) }) }));
   else process.stdout.write(runSummary(run) + (measured ? `\n${marketText(market, measured)}` : ''));
   writeHtmlFile(options.html, () => page({ run, market: measured }));

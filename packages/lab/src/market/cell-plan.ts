@@ -5,4 +5,6 @@ export interface CellPlan {
   readonly way: StrategyName;
   readonly load: Load;
   readonly seconds: number;
+  /** Absent on loopback. */
+  readonly roundTripMs?: number;
 }

@@ -1,6 +1,6 @@
 /**
- * Checks at the end of every run whether all money and items are where the workers' journals say, and nowhere
- * else. The workers keep the journals in their own memory, so they also contain a sale that left no trace on
+ * Checks at the end of every run whether all money and items are where the traders' journals say, and nowhere
+ * else. The traders keep the journals in their own memory, so they also contain a sale that left no trace on
  * the server.
  */
 import {

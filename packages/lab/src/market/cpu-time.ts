@@ -1,19 +1,23 @@
 /** Measures CPU usage, so that the table can say whether the machine was busy. */
 import { cpus } from 'node:os';
-import type { Redis } from 'ioredis';
+import type { Site } from './site.ts';
 
 export interface CpuTime {
   readonly serverUs: number;
+  /** Of this process and the proxy. They are neither traders nor other programs. */
+  readonly labUs: number;
   /** The time that all programs of this machine have used. */
   readonly machineBusyMs: number;
   /** The time that all processors could have given. */
   readonly machineMs: number;
 }
 
-export async function cpuTime(redis: Redis): Promise<CpuTime> {
+export async function cpuTime({ redis, proxyUs }: Site): Promise<CpuTime> {
   const info = await redis.info('cpu');
   const seconds = (kind: string) =>
     Number(new RegExp(`^used_cpu_${kind}:([\\d.]+)`, 'm').exec(info)?.[1] ?? 0);
+  const own = process.cpuUsage();
+  const labUs = own.user + own.system + (await proxyUs());
   const times = cpus().map((cpu) => cpu.times);
   const machineMs = times.reduce(
     (all, { user, nice, sys, irq, idle }) => all + user + nice + sys + irq + idle,
@@ -22,6 +26,7 @@ export async function cpuTime(redis: Redis): Promise<CpuTime> {
   const idleMs = times.reduce((all, { idle }) => all + idle, 0);
   return {
     serverUs: (seconds('user') + seconds('sys')) * 1e6,
+    labUs,
     machineBusyMs: machineMs - idleMs,
     machineMs,
   };
@@ -30,6 +35,7 @@ export async function cpuTime(redis: Redis): Promise<CpuTime> {
 export function spent(from: CpuTime, to: CpuTime): CpuTime {
   return {
     serverUs: to.serverUs - from.serverUs,
+    labUs: to.labUs - from.labUs,
     machineBusyMs: to.machineBusyMs - from.machineBusyMs,
     machineMs: to.machineMs - from.machineMs,
   };

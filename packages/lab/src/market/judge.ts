@@ -1,6 +1,6 @@
 /** Compares an expectation with the measurements. */
-import { labelOf } from './data.ts';
 import type { Cell } from './result.ts';
+import { settingOf } from './setting.ts';
 
 export interface Expectation {
   readonly holds: boolean;
@@ -10,7 +10,7 @@ export interface Expectation {
 }
 
 /** A smaller ratio than this counts as equal, so that no expectation holds by it. */
-const LEVEL = 1.05;
+export const LEVEL = 1.05;
 
 interface Compared {
   /** What is expected, and by whom. */
@@ -30,7 +30,7 @@ export function compared({ claim, cells, by, shown, better, times = LEVEL, why }
   const [one, other] = cells;
   const ratio = better === 'more' ? by(other) / by(one) : by(one) / by(other);
   const figures = `${shown(by(other))} (${other.label}) against ${shown(by(one))} (${one.label})`;
-  const measured = `${claim}. Measured at ${labelOf(other.load)}: ${figures}`;
+  const measured = `${claim}. Measured at ${settingOf(other)}: ${figures}`;
   if (!(by(one) > 0 && by(other) > 0))
     return judged(
       false,

@@ -1,14 +1,15 @@
 /**
- * Runs the marketplace on its own server: every locking strategy under every load, with separate processes
- * for listers and buyers. It never uses REDIS_URL, since it deletes all data before each cell.
+ * Runs the marketplace on its own server: every locking strategy under every load, and the last load again
+ * over a simulated network. It never uses REDIS_URL, since it deletes all data before each cell.
  */
 import { availableParallelism } from 'node:os';
-import { startServer } from '@holdfast/testkit';
-import { Redis } from 'ioredis';
 import { runCell } from './cell.ts';
 import type { Load } from './data.ts';
 import type { Cell, FailedCell, MarketResult } from './result.ts';
+import { type Setting, settingOf } from './setting.ts';
+import { openSite, type Site } from './site.ts';
 import { PROTECTED, STRATEGY_LABELS, type StrategyName } from './strategies/index.ts';
+import { Traders } from './traders.ts';
 
 const LOADS: readonly Load[] = [
   { listers: 1, buyers: 1 },
@@ -17,9 +18,12 @@ const LOADS: readonly Load[] = [
 ];
 
 export interface MarketOptions {
-  /** How long each cell runs, up to `MAX_SECONDS`. Default 5. */
+  /** How long each cell runs, up to `MAX_SECONDS`. Default `DEFAULT_SECONDS`. */
   readonly seconds?: number;
+  /** The heaviest comes last. */
   readonly loads?: readonly Load[];
+  /** Above 0, the last load runs again with this round trip. */
+  readonly roundTripMs?: number;
   readonly strategies?: readonly StrategyName[];
   /** Called before each cell, and once at the end with `done` equal to `of`. */
   readonly onProgress?: (progress: MarketProgress) => void;
@@ -29,37 +33,79 @@ export interface MarketProgress {
   readonly done: number;
   readonly of: number;
   /** The cell that begins now; `undefined` at the end. */
-  readonly now: { readonly label: string; readonly load: Load } | undefined;
+  readonly now: (Setting & { readonly label: string }) | undefined;
 }
 
-/** With ten minutes for each of eighteen cells, a run takes three hours. */
+export const DEFAULT_SECONDS = 3;
+/** With ten minutes for each of 24 cells, a run takes four hours. */
 export const MAX_SECONDS = 600;
+/** Ten traders that queue for one lock then still finish within an operation's time limit. */
+export const MAX_ROUND_TRIP_MS = 100;
+/** The warm-up lasts as long as two cells, up to this limit. */
+const MAX_WARM_UP_SECONDS = 5;
 
 /** A cell that fails is listed in `failures`, and the run continues. */
 export async function runMarket(options: MarketOptions = {}): Promise<MarketResult> {
-  const { seconds = 5, loads = LOADS, strategies = PROTECTED, onProgress = () => {} } = options;
+  const {
+    seconds = DEFAULT_SECONDS,
+    roundTripMs = 0,
+    strategies = PROTECTED,
+    onProgress = () => {},
+  } = options;
   if (!(seconds > 0 && seconds <= MAX_SECONDS)) {
     throw new RangeError(`seconds: expected a number above 0 and up to ${MAX_SECONDS}, got ${seconds}`);
   }
-  await using server = await startServer();
-  const redis = new Redis({ host: '127.0.0.1', port: server.port });
-  const plans = loads.flatMap((load) => strategies.map((way) => ({ way, load, seconds })));
+  const settings = settingsOf(options.loads ?? LOADS, roundTripMs);
+  const warmUpSeconds = Math.min(2 * seconds, MAX_WARM_UP_SECONDS);
+  const of = settings.length * strategies.length;
   const cells: Cell[] = [];
   const failures: FailedCell[] = [];
-  try {
-    for (const [done, plan] of plans.entries()) {
-      const now = { label: STRATEGY_LABELS[plan.way], load: plan.load };
-      onProgress({ done, of: plans.length, now });
+  await using site = await openSite(roundTripMs);
+  for (const way of strategies) {
+    let traders: Traders | undefined;
+    for (const setting of settings) {
+      const now = { label: STRATEGY_LABELS[way], ...setting };
+      onProgress({ done: cells.length + failures.length, of, now });
       try {
-        cells.push(await runCell(redis, plan));
+        if (traders === undefined) {
+          traders = new Traders(way);
+          await warmUp(site, traders, { way, settings, seconds: warmUpSeconds });
+        }
+        cells.push(await runCell(site, traders, { way, ...setting, seconds }));
       } catch (error) {
-        failures.push({ way: plan.way, ...now, reason: (error as Error).message });
+        failures.push({ way, ...now, reason: (error as Error).message });
+        // They may be dead or still trading, so the next cell gets new ones.
+        await traders?.[Symbol.asyncDispose]();
+        traders = undefined;
       }
     }
-  } finally {
-    redis.disconnect();
+    await traders?.[Symbol.asyncDispose]();
   }
-  onProgress({ done: plans.length, of: plans.length, now: undefined });
-  const { label } = server.binary;
-  return { server: label, node: process.version, cpus: availableParallelism(), seconds, cells, failures };
+  onProgress({ done: of, of, now: undefined });
+  const order = settings.map(settingOf);
+  cells.sort((a, b) => order.indexOf(settingOf(a)) - order.indexOf(settingOf(b)));
+  const machine = { server: site.label, node: process.version, cpus: availableParallelism() };
+  return { ...machine, seconds, warmUpSeconds, cells, failures };
+}
+
+function settingsOf(loads: readonly Load[], roundTripMs: number): Setting[] {
+  const distant = roundTripMs > 0 ? loads.slice(-1) : [];
+  return [...loads.map((load) => ({ load })), ...distant.map((load) => ({ load, roundTripMs }))];
+}
+
+interface WarmUp {
+  readonly way: StrategyName;
+  readonly settings: readonly Setting[];
+  readonly seconds: number;
+}
+
+/**
+ * Trades under the heaviest load on loopback, where V8 gets the most calls to optimise for. The connections
+ * over the network come first, since V8 would discard code that it had compiled without them.
+ */
+async function warmUp(site: Site, traders: Traders, { way, settings, seconds }: WarmUp): Promise<void> {
+  const last = settings.at(-1) as Setting;
+  await traders.started();
+  await runCell(site, traders, { way, ...last, seconds: 0.05 * seconds });
+  await runCell(site, traders, { way, load: last.load, seconds: 0.95 * seconds });
 }

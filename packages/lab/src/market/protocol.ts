@@ -5,21 +5,22 @@ import type { StrategyName } from './strategies/index.ts';
 export type Role = 'lister' | 'buyer';
 
 export interface Assignment {
-  readonly port: number;
   readonly way: StrategyName;
   readonly role: Role;
-  readonly id: string;
-  /** For a lister: the number of its first item that is not on the market yet. */
-  readonly firstItem: number;
 }
 
 export interface Go {
-  readonly type: 'go';
-  readonly warmUpMs: number;
+  readonly port: number;
+  /** The traders that take part. */
+  readonly ids: readonly string[];
+  /** For a lister: the number of its first item that is not on the market yet. */
+  readonly firstItem: number;
+  /** The time before counting starts. */
+  readonly leadMs: number;
   readonly runMs: number;
 }
 
-/** Everything that a worker has done, including the warm-up, for the final audit. */
+/** Everything that a trader has done, also before counting started, for the final audit. */
 export interface Journal {
   readonly id: string;
   readonly listed: readonly Listing[];
@@ -28,6 +29,7 @@ export interface Journal {
   readonly delivered: number;
 }
 
+/** Of one trader. */
 export interface Measured {
   readonly role: Role;
   readonly done: number;
@@ -35,16 +37,18 @@ export interface Measured {
   readonly retries: number;
   readonly gone: number;
   readonly late: number;
-  /** How many commands it has sent to the server, including the warm-up. */
-  readonly commands: number;
+  /** All of its operations, also those that did not count. */
   readonly operations: number;
-  readonly cpuMs: number;
 }
 
+/** Of one process. */
 export interface Finished {
   readonly type: 'done';
-  readonly journal: Journal;
-  readonly measured: Measured;
+  readonly journals: readonly Journal[];
+  readonly measured: readonly Measured[];
+  /** The commands that it has sent and the CPU time that it has used, for all `operations`. */
+  readonly commands: number;
+  readonly cpuMs: number;
 }
 
 export type FromWorker = { readonly type: 'ready' } | Finished;

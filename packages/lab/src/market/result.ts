@@ -18,6 +18,8 @@ export interface Cell {
   readonly way: StrategyName;
   readonly label: string;
   readonly load: Load;
+  /** The simulated round trip between the traders and the server. Absent on loopback. */
+  readonly roundTripMs?: number;
   readonly seconds: number;
   readonly listed: number;
   readonly bought: number;
@@ -34,23 +36,23 @@ export interface Cell {
   readonly listing: Waits;
   readonly operationsPerSecond: number;
   /**
-   * Jain's fairness index of the operations per worker, for listers or buyers, whichever is worse. 1 = all
-   * did the same number, 1/n = one worker did all.
+   * Jain's fairness index of the operations per trader, for listers or buyers, whichever is worse. 1 = all
+   * did the same number, 1/n = one trader did all.
    */
   readonly fairness: number;
-  /** How many commands the workers have sent to the server. */
+  /** How many commands the traders have sent to the server. */
   readonly commandsPerOperation: number;
-  /** The CPU time of the server, and below that of all workers together, in µs. */
+  /** The CPU time of the server, and below that of the traders' processes, in µs. */
   readonly serverUsPerOperation: number;
   readonly workersUsPerOperation: number;
   /**
-   * The parts of the machine's CPU time that the server and the workers have used, and (`othersShare`) all
-   * other programs.
+   * The parts of the machine's CPU time that the lab has used, with its server, traders and proxy, and
+   * (`othersShare`) all other programs.
    */
   readonly ownShare: number;
   readonly othersShare: number;
   readonly in60s: In60s;
-  /** The numbers for the final audit. They include the warm-up, and operations that ended after the run. */
+  /** The numbers for the final audit. They include the operations just before and after the counted time. */
   readonly checked: { readonly listed: number; readonly bought: number };
   readonly chapter: ChapterFigures | null;
 }
@@ -69,15 +71,25 @@ export interface MarketResult {
   readonly cpus: number;
   /** How long each cell has run, without its warm-up. */
   readonly seconds: number;
+  /** How long each strategy has traded before its first cell. */
+  readonly warmUpSeconds: number;
   readonly cells: readonly Cell[];
   readonly failures: readonly FailedCell[];
 }
 
 /** A cell without figures, because a process failed or because money or items were lost. */
-export interface FailedCell extends Pick<Cell, 'way' | 'label' | 'load'> {
+export interface FailedCell extends Pick<Cell, 'way' | 'label' | 'load' | 'roundTripMs'> {
   readonly reason: string;
 }
 
-export function cellOf({ cells }: MarketResult, way: StrategyName, load: string): Cell | undefined {
-  return cells.find((cell) => cell.way === way && labelOf(cell.load) === load);
+/** The cells of one network, by strategy. */
+export type Contest = ReadonlyMap<StrategyName, Cell>;
+
+/** For each network, its cells with five listers and five buyers, who compete most for the lock. */
+export function contestsOf({ cells }: MarketResult): Contest[] {
+  const contended = cells.filter(({ load }) => labelOf(load) === '5+5');
+  return [...new Set(contended.map(({ roundTripMs }) => roundTripMs))].map(
+    (network) =>
+      new Map(contended.filter((cell) => cell.roundTripMs === network).map((cell) => [cell.way, cell])),
+  );
 }

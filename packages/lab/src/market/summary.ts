@@ -1,30 +1,33 @@
-/** Combines the measurements of all workers into one cell of the table. */
+/** Combines the measurements of all traders into one cell of the table. */
 import type { CellPlan } from './cell-plan.ts';
 import { CHAPTER } from './chapter.ts';
 import type { CpuTime } from './cpu-time.ts';
 import { labelOf } from './data.ts';
-import type { Measured, Role } from './protocol.ts';
+import type { Finished, Measured, Role } from './protocol.ts';
 import type { Cell, Waits } from './result.ts';
 import { STRATEGY_LABELS } from './strategies/index.ts';
 
 export function summary(
-  { way, load, seconds }: CellPlan,
-  measured: readonly Measured[],
+  { way, load, seconds, roundTripMs }: CellPlan,
+  finished: readonly Finished[],
   processor: CpuTime,
 ): Cell {
+  const measured = finished.flatMap((one) => one.measured);
   const of = (role: Role) => measured.filter((one) => one.role === role);
   const listed = total(of('lister'), 'done');
   const bought = total(of('buyer'), 'done');
   const retries = total(measured, 'retries');
   const all = total(measured, 'operations');
-  const cpuMs = total(measured, 'cpuMs');
-  const { serverUs, machineBusyMs, machineMs } = processor;
+  const cpuMs = total(finished, 'cpuMs');
+  const { serverUs, labUs, machineBusyMs, machineMs } = processor;
+  const ownMs = cpuMs + (serverUs + labUs) / 1_000;
   const in60s = (count: number) => Math.round((count * 60) / seconds);
   const chapter = CHAPTER[way];
   return {
     way,
     label: STRATEGY_LABELS[way],
     load,
+    ...(roundTripMs !== undefined && { roundTripMs }),
     seconds,
     listed,
     bought,
@@ -35,11 +38,11 @@ export function summary(
     listing: waits(of('lister')),
     operationsPerSecond: (listed + bought) / seconds,
     fairness: Math.min(jain(of('lister')), jain(of('buyer'))),
-    commandsPerOperation: total(measured, 'commands') / all,
+    commandsPerOperation: total(finished, 'commands') / all,
     serverUsPerOperation: serverUs / all,
     workersUsPerOperation: (cpuMs * 1_000) / all,
-    ownShare: (cpuMs + serverUs / 1_000) / machineMs,
-    othersShare: Math.max(0, machineBusyMs - cpuMs - serverUs / 1_000) / machineMs,
+    ownShare: ownMs / machineMs,
+    othersShare: Math.max(0, machineBusyMs - ownMs) / machineMs,
     in60s: {
       listed: in60s(listed),
       bought: in60s(bought),
@@ -47,14 +50,12 @@ export function summary(
       operations: in60s(listed + bought),
     },
     checked: { listed: total(of('lister'), 'operations'), bought: total(of('buyer'), 'operations') },
-    chapter: chapter?.load === labelOf(load) ? chapter : null,
+    chapter: chapter?.load === labelOf(load) && roundTripMs === undefined ? chapter : null,
   };
 }
 
-type Counted = 'done' | 'retries' | 'gone' | 'late' | 'commands' | 'operations' | 'cpuMs';
-
-function total(measured: readonly Measured[], what: Counted): number {
-  return measured.reduce((sum, one) => sum + one[what], 0);
+function total<Key extends string>(all: readonly Record<NoInfer<Key>, number>[], what: Key): number {
+  return all.reduce((sum, one) => sum + one[what], 0);
 }
 
 function waits(measured: readonly Measured[]): Waits {

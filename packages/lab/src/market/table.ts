@@ -1,11 +1,11 @@
 /**
- * Prints the result as a table, with one block for each load. Below each strategy are the figures that the
+ * Prints the result as a table, with one block for each load and network. Below each strategy are the figures that the
  * chapter reports for it.
  */
 import Table from 'cli-table3';
 import type { ChapterFigures } from './chapter.ts';
-import { labelOf } from './data.ts';
 import type { Cell, MarketResult } from './result.ts';
+import { headingOf } from './setting.ts';
 import { ms, number } from './text.ts';
 
 interface Column {
@@ -45,9 +45,9 @@ const IN_60_S: readonly Column[] = [
 const WHOLE = 113;
 
 /** The sentences under the table. */
-export function marketLegend({ server, node, cpus, seconds }: MarketResult): string[] {
+export function marketLegend({ server, node, cpus, seconds, warmUpSeconds }: MarketResult): string[] {
   return [
-    `${server}, Node ${node}, ${cpus} cores; ${number(seconds)} s per line.`,
+    `${server}, Node ${node}, ${cpus} cores; ${number(seconds)} s per line, after each strategy has warmed up for ${number(warmUpSeconds)} s. The listers share one process and the buyers another, and each has its own connection.`,
     'wait: time from picking a listing to completing a purchase; op: a listing or a purchase; 60 s: scaled to the run length in Redis in Action, chapter 6 ("the chapter").',
     'Retries are restarted operations. Polling for a lock and losing a listing to another buyer count as wait time; polling an empty market counts as neither. All money and items were accounted for after each run in the table.',
   ];
@@ -70,9 +70,9 @@ function tableOf(cells: readonly Cell[], columns: readonly Column[], chars: obje
     colAligns: heads.map((_, column) => (column === 0 ? 'left' : 'right')),
     chars,
   });
-  for (const load of new Set(cells.map((cell) => labelOf(cell.load)))) {
-    table.push([{ content: `${load} (listers + buyers)`, colSpan: heads.length, hAlign: 'left' }]);
-    for (const cell of cells.filter((one) => labelOf(one.load) === load)) table.push(...rows(cell, columns));
+  for (const heading of new Set(cells.map(headingOf))) {
+    table.push([{ content: heading, colSpan: heads.length, hAlign: 'left' }]);
+    for (const cell of cells.filter((one) => headingOf(one) === heading)) table.push(...rows(cell, columns));
   }
   // Remove trailing spaces, which would wrap on a terminal that is just wide enough.
   return table.toString().replace(/ +$/gm, '');

@@ -1,4 +1,4 @@
-/** Counts the operations of one worker, from the end of the warm-up to the end of the run. */
+/** Counts the operations of one trader, for `runMs` after the first `leadMs`. */
 export class Tally {
   done = 0;
   readonly waitsMs: number[] = [];
@@ -13,8 +13,8 @@ export class Tally {
   private readonly from: number;
   readonly until: number;
 
-  constructor(warmUpMs: number, runMs: number) {
-    this.from = performance.now() + warmUpMs;
+  constructor(leadMs: number, runMs: number) {
+    this.from = performance.now() + leadMs;
     this.until = this.from + runMs;
   }
 

@@ -5,7 +5,7 @@
  * A lock on the single item is enough, although a purchase changes the market, two accounts and an inventory.
  * In the market and the inventories, it changes only the members of this item, which nobody else changes
  * without this item's lock. The seller's funds only grow, and the order of HINCRBY does not matter. The
- * buyer's funds are checked before they are spent, and only the buyer's own process spends them, one purchase
+ * buyer's funds are checked before they are spent, and only the buyer itself spends them, one purchase
  * after the other. So they cannot shrink between the check and HINCRBY. An account with several spenders
  * would need its own lock, or a debit that refuses if there is too little money.
  */

@@ -1,45 +1,71 @@
-/** The process of one lister or buyer. */
+/** The process of all listers, or of all buyers. Each has its own connection and its own strategy. */
 import { Redis } from 'ioredis';
 import { buyer } from './buyer.ts';
 import { lister } from './lister.ts';
-import type { Assignment, FromWorker, Go, Journal } from './protocol.ts';
+import type { Assignment, FromWorker, Go, Journal, Measured } from './protocol.ts';
 import { createStrategy } from './strategies/index.ts';
+import type { Strategy } from './strategies/strategy.ts';
 import { Tally } from './tally.ts';
 
-const assignment = JSON.parse(process.env.ASSIGNMENT ?? '{}') as Assignment;
-const redis = new Redis({ host: '127.0.0.1', port: assignment.port });
+const { way, role } = JSON.parse(process.env.ASSIGNMENT ?? '{}') as Assignment;
 let commands = 0;
 
-/** Counts the commands in the client, since the server's own count includes the commands inside scripts. */
-const send = redis.sendCommand.bind(redis);
-redis.sendCommand = (...args) => {
-  commands++;
-  return send(...args);
-};
+class Trader {
+  private readonly redis: Redis;
+  private readonly strategy: Strategy;
+  private tally: Tally | undefined;
 
-function sendToParent(message: FromWorker): Promise<void> {
-  return new Promise((resolve) => process.send?.(message, undefined, undefined, () => resolve()));
+  constructor(
+    private readonly id: string,
+    port: number,
+  ) {
+    this.redis = new Redis({ host: '127.0.0.1', port });
+    // Counts the commands in the client, since the server's own count includes the commands inside scripts.
+    const send = this.redis.sendCommand.bind(this.redis);
+    this.redis.sendCommand = (...args) => {
+      commands++;
+      return send(...args);
+    };
+    this.strategy = createStrategy(way, { redis: this.redis, retried: () => this.tally?.retried() });
+  }
+
+  async trade({ leadMs, runMs, firstItem }: Go): Promise<{ journal: Journal; measured: Measured }> {
+    this.tally = new Tally(leadMs, runMs);
+    const trade = role === 'lister' ? lister : buyer;
+    const journal = await trade(this.redis, this.strategy, this.tally, { id: this.id, firstItem });
+    const { done, waitsMs, retries, gone, late } = this.tally;
+    const operations = journal.listed.length + journal.bought.length;
+    return { journal, measured: { role, done, waitsMs, retries, gone, late, operations } };
+  }
 }
 
-async function run({ warmUpMs, runMs }: Go): Promise<void> {
-  const tally = new Tally(warmUpMs, runMs);
-  const strategy = createStrategy(assignment.way, { redis, retried: tally.retried });
+/** They stay connected until the process ends, so that a cell uses the traders that have warmed up. */
+const traders = new Map<string, Trader>();
+
+function traderOf(id: string, port: number): Trader {
+  const key = `${id}:${port}`;
+  const trader = traders.get(key) ?? new Trader(id, port);
+  traders.set(key, trader);
+  return trader;
+}
+
+const sendToParent = (message: FromWorker): void => void process.send?.(message);
+
+async function run(go: Go): Promise<void> {
   const startedAt = process.cpuUsage();
   commands = 0;
-  const journal = await (assignment.role === 'lister' ? lister : buyer)(redis, strategy, tally, assignment);
+  const all = await Promise.all(go.ids.map((id) => traderOf(id, go.port).trade(go)));
   const { user, system } = process.cpuUsage(startedAt);
-  await sendToParent({ type: 'done', journal, measured: measured(tally, journal, (user + system) / 1_000) });
-  await strategy.close();
-  process.disconnect();
+  sendToParent({
+    type: 'done',
+    journals: all.map(({ journal }) => journal),
+    measured: all.map(({ measured }) => measured),
+    commands,
+    cpuMs: (user + system) / 1_000,
+  });
 }
 
-function measured({ done, waitsMs, retries, gone, late }: Tally, journal: Journal, cpuMs: number) {
-  const operations = journal.listed.length + journal.bought.length;
-  return { role: assignment.role, done, waitsMs, retries, gone, late, commands, operations, cpuMs };
-}
-
-// The parent process has ended, or this worker is done and has disconnected itself.
+// The parent process has ended.
 process.once('disconnect', () => process.exit());
-process.once('message', (go: Go) => void run(go));
-await redis.ping();
-await sendToParent({ type: 'ready' });
+process.on('message', (go: Go) => void run(go));
+sendToParent({ type: 'ready' });

@@ -5,6 +5,8 @@ export interface MarketCell {
   /** The name of the locking strategy, e.g. "Holdfast, item". */
   readonly label: string;
   readonly load: { readonly listers: number; readonly buyers: number };
+  /** Absent on loopback. */
+  readonly roundTripMs?: number;
   readonly listed: number;
   readonly bought: number;
   readonly retries: number;
@@ -31,7 +33,9 @@ export interface MarketFigures {
   /** How long each cell has run. */
   readonly seconds: number;
   readonly cells: readonly MarketCell[];
-  readonly failures: readonly (Pick<MarketCell, 'label' | 'load'> & { readonly reason: string })[];
+  readonly failures: readonly (Pick<MarketCell, 'label' | 'load' | 'roundTripMs'> & {
+    readonly reason: string;
+  })[];
 }
 
 export interface Expectation {
@@ -40,7 +44,14 @@ export interface Expectation {
   readonly why?: string;
 }
 
+/** Which of two strategies won, by how much, and why. */
+export interface Finding {
+  readonly text: string;
+  readonly why: string;
+}
+
 export interface MarketReport {
   readonly result: MarketFigures;
   readonly expectations: readonly Expectation[];
+  readonly findings: readonly Finding[];
 }

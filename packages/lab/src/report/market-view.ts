@@ -1,5 +1,6 @@
-/** The part of the page about the marketplace: charts, the table, and the expectations. */
+/** The part of the page about the marketplace: charts, the table, and the verdicts. */
 import { number } from '@holdfast/example-common';
+import { headingOf, settingOf } from '../market/setting.ts';
 import { barChart, type Chart } from './bar-chart.ts';
 import { chapterComparison } from './market-comparison.ts';
 import type {
@@ -12,14 +13,14 @@ import type {
 import { type Markup, markup } from './markup.ts';
 
 export function marketCharts({ cells }: Pick<MarketFigures, 'cells'>): Chart[] {
-  const loads = [...new Set(cells.map(loadOf))];
+  const headings = [...new Set(cells.map(headingOf))];
   const chart = (title: string, unit: string, figureOf: (cell: MarketCell) => number): Chart => ({
     title,
     unit,
-    groups: loads.map((load) => ({
-      label: `${load} (listers + buyers)`,
+    groups: headings.map((heading) => ({
+      label: heading,
       bars: cells
-        .filter((cell) => loadOf(cell) === load)
+        .filter((cell) => headingOf(cell) === heading)
         .map((cell) => ({ label: cell.label, value: figureOf(cell) })),
     })),
   });
@@ -34,7 +35,7 @@ export function marketCharts({ cells }: Pick<MarketFigures, 'cells'>): Chart[] {
 export function outcomesOf({ result, expectations }: MarketReport): Expectation[] {
   const failed = result.failures.map((cell) => ({
     holds: false,
-    text: `${cell.label} at ${loadOf(cell)} failed: ${cell.reason}`,
+    text: `${cell.label} at ${settingOf(cell)} failed: ${cell.reason}`,
   }));
   return [...failed, ...expectations];
 }
@@ -46,13 +47,17 @@ export function marketSection(report: MarketReport): Markup {
     ({ holds, text, why }) =>
       markup`<li class="${holds ? 'holds' : 'fails'}">${text}${why && markup`<p class="small">Why: ${why}</p>`}</li>\n`,
   );
+  const found = report.findings.map(
+    ({ text, why }) => markup`<li>${text}<p class="small">Why: ${why}</p></li>\n`,
+  );
   return markup`<section id="market">
 <h2>The marketplace</h2>
-<p>Listers and buyers trade on one market, each in a separate process. Each locking strategy ran for ${number(seconds)} s under each load, on ${server}, Node ${node}, ${cpus} cores. All money and items were accounted for after each run in the table.</p>
+<p>Listers and buyers trade on one market. The listers share one process and the buyers another. Each locking strategy warmed up, and then ran for ${number(seconds)} s under each load, on ${server}, Node ${node}, ${cpus} cores. All money and items were accounted for after each run in the table.</p>
 <div class="charts">${marketCharts(result).map((chart) => markup`<figure>${barChart(chart)}</figure>\n`)}</div>
 ${table(result)}
 ${chapterComparison(result).map((sentence) => markup`<p>${sentence}</p>\n`)}
 ${held.length > 0 ? markup`<h3>Expectations</h3>\n<ul class="expectations">${held}</ul>` : undefined}
+${found.length > 0 ? markup`<h3>Who won</h3>\n<ul>${found}</ul>` : undefined}
 </section>`;
 }
 
@@ -60,8 +65,8 @@ const COLUMNS = ['listed', 'bought', 'retries', 'mean wait', 'p99 wait', 'op/s',
 
 function table({ cells }: MarketFigures): Markup {
   const rows = cells.flatMap((cell, i) => {
-    const first = i === 0 || loadOf(cell) !== loadOf(cells[i - 1] as MarketCell);
-    const head = `${loadOf(cell)} (listers + buyers)`;
+    const head = headingOf(cell);
+    const first = i === 0 || head !== headingOf(cells[i - 1] as MarketCell);
     const load = markup`<tr class="load"><th scope="rowgroup" colspan="${COLUMNS.length + 1}"><span>${head}</span></th></tr>\n`;
     const own = tableRow('', cell.label, figuresOf(cell));
     const theirs = cell.chapter && tableRow('chapter', 'in the chapter', chaptersFigures(cell.chapter));
@@ -96,8 +101,4 @@ function chaptersFigures({ operationsOver, retries, meanWaitMs, under }: Chapter
     operationsOver === undefined ? '' : `> ${number(operationsOver)}`,
     number(retries),
   ];
-}
-
-function loadOf({ load }: Pick<MarketCell, 'load'>): string {
-  return `${load.listers}+${load.buyers}`;
 }

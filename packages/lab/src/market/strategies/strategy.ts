@@ -1,5 +1,5 @@
 /**
- * A way to protect operations on the same item from each other. Each process has one, and runs one operation
+ * A way to protect operations on the same item from each other. Each trader has one, and runs one operation
  * at a time.
  */
 import type { Redis } from 'ioredis';
