@@ -1,34 +1,15 @@
 // Writes packages/cli/bundle/ from the compiled files: one module per subcommand, with the CLI's dependencies
 // but without the library, whose own bundle it imports. `holdfast run` should add at most 150 ms to Node's
 // own startup time (`npm run start-cost`).
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { rolldown } from 'rolldown';
 import { bundleName, CLI_ENTRY, ENTRIES } from './entries.mjs';
 import { inAscii } from './in-ascii.mjs';
+import { bundledLicences } from './licences.mjs';
+import { filesIn, isUpToDate } from './up-to-date.mjs';
 
 const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const bundle = at('packages/cli/bundle');
-
-function newestMtime(folder) {
-  const files = readdirSync(folder, { recursive: true }).filter((file) => file.endsWith('.js'));
-  return Math.max(0, ...files.map((file) => statSync(`${folder}/${file}`).mtimeMs));
-}
-
-/** The licences of the bundled packages must ship with the bundle. */
-function licences(output) {
-  const modules = output.flatMap(({ moduleIds = [] }) => moduleIds);
-  const folders = modules.map((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id)?.[0]);
-  const texts = [...new Set(folders)]
-    .filter((folder) => folder !== undefined)
-    .map((folder) => {
-      const { name, version, license } = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
-      const file = readdirSync(folder).find((one) => /^licen[cs]e/i.test(one));
-      const text = file === undefined ? '' : readFileSync(`${folder}/${file}`, 'utf8').trim();
-      return `${name} ${version} (${license})\n\n${text}\n`;
-    });
-  return texts.sort().join('\n----\n\n');
-}
 
 /** The file of the library's bundle that an import of the CLI stands for, if any. */
 function libraryFile(id) {
@@ -49,15 +30,13 @@ const sharedLibrary = {
   },
 };
 
-const sources = [at('packages/cli/dist'), at('packages/holdfast/dist')].map(newestMtime);
-const buildInputs = [
-  'package-lock.json',
-  'scripts/bundle-cli.mjs',
-  'scripts/entries.mjs',
-  'scripts/in-ascii.mjs',
-].map((file) => statSync(at(file)).mtimeMs);
-const builtAt = existsSync(`${bundle}/main.js`) ? statSync(`${bundle}/main.js`).mtimeMs : 0;
-if (builtAt <= Math.max(...sources, ...buildInputs)) {
+const inputs = [
+  ...['cli', 'holdfast'].flatMap((name) => filesIn(at(`packages/${name}/dist`), '.js')),
+  ...['bundle-cli', 'entries', 'in-ascii', 'licences'].map((name) => at(`scripts/${name}.mjs`)),
+  at('package-lock.json'),
+];
+if (!isUpToDate([`${bundle}/main.js`, `${bundle}/LICENSES.txt`], inputs)) {
+  const { rolldown } = await import('rolldown');
   rmSync(bundle, { recursive: true, force: true });
   const build = await rolldown({
     input: { main: at('packages/cli/dist/main.js') },
@@ -73,6 +52,6 @@ if (builtAt <= Math.max(...sources, ...buildInputs)) {
     entryFileNames: '[name].js',
     chunkFileNames: '[name]-[hash].js',
   });
-  writeFileSync(`${bundle}/LICENSES.txt`, licences(output));
+  writeFileSync(`${bundle}/LICENSES.txt`, bundledLicences(output));
   await build.close();
 }
