@@ -1,43 +1,85 @@
-// Copies the grammars that the reviewer loads into packages/review/grammars/. Their packages are 170 MB,
-// mostly for other languages and platforms.
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+// Writes the grammars that the reviewer loads into packages/review/grammars/, with their licences. Their
+// packages are 170 MB, mostly for other languages and platforms. These files are 18 MB, and 1 MB with Brotli.
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { brotliCompress, constants } from 'node:zlib';
+import { licenceFile, licenceOf } from './licences.mjs';
+import { syncFolder } from './sync-folder.mjs';
+import { isUpToDate, markUpToDate } from './up-to-date.mjs';
 
-const folder = fileURLToPath(new URL('../packages/review/', import.meta.url));
-const require = createRequire(join(folder, 'package.json'));
+const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+const require = createRequire(at('packages/review/package.json'));
 const from = (name) => dirname(require.resolve(`${name}/package.json`));
-const vscode = join(from('@vscode/tree-sitter-wasm'), 'wasm');
-const standalone = (language) => from(`@tree-sitter-grammars/tree-sitter-${language}`);
+const VSCODE = from('@vscode/tree-sitter-wasm');
+const CSHARP = from('tree-sitter-c-sharp');
+const KOTLIN = from('@tree-sitter-grammars/tree-sitter-kotlin');
+const LUA = from('@tree-sitter-grammars/tree-sitter-lua');
 
 const FILES = {
-  javascript: join(vscode, 'tree-sitter-javascript.wasm'),
-  typescript: join(vscode, 'tree-sitter-typescript.wasm'),
-  tsx: join(vscode, 'tree-sitter-tsx.wasm'),
-  python: join(vscode, 'tree-sitter-python.wasm'),
-  java: join(vscode, 'tree-sitter-java.wasm'),
-  go: join(vscode, 'tree-sitter-go.wasm'),
-  php: join(vscode, 'tree-sitter-php.wasm'),
-  ruby: join(vscode, 'tree-sitter-ruby.wasm'),
+  javascript: join(VSCODE, 'wasm/tree-sitter-javascript.wasm'),
+  typescript: join(VSCODE, 'wasm/tree-sitter-typescript.wasm'),
+  tsx: join(VSCODE, 'wasm/tree-sitter-tsx.wasm'),
+  python: join(VSCODE, 'wasm/tree-sitter-python.wasm'),
+  java: join(VSCODE, 'wasm/tree-sitter-java.wasm'),
+  go: join(VSCODE, 'wasm/tree-sitter-go.wasm'),
+  php: join(VSCODE, 'wasm/tree-sitter-php.wasm'),
+  ruby: join(VSCODE, 'wasm/tree-sitter-ruby.wasm'),
   // The copy in VS Code's package predates C# 12.
-  csharp: join(from('tree-sitter-c-sharp'), 'tree-sitter-c_sharp.wasm'),
-  kotlin: join(standalone('kotlin'), 'tree-sitter-kotlin.wasm'),
-  lua: join(standalone('lua'), 'tree-sitter-lua.wasm'),
+  csharp: join(CSHARP, 'tree-sitter-c_sharp.wasm'),
+  kotlin: join(KOTLIN, 'tree-sitter-kotlin.wasm'),
+  lua: join(LUA, 'tree-sitter-lua.wasm'),
 };
 
-mkdirSync(join(folder, 'grammars'), { recursive: true });
-for (const [language, file] of Object.entries(FILES)) {
-  const to = join(folder, 'grammars', `${language}.wasm`);
-  if (!existsSync(to) || !readFileSync(to).equals(readFileSync(file))) copyFileSync(file, to);
+/**
+ * VS Code's package has only Microsoft's notice, so these are those of the grammars that it is built from.
+ * All have the MIT licence. Compare them with those packages' LICENSE files when you update it.
+ */
+const COPYRIGHTS = {
+  'tree-sitter-go': ['2014 Max Brunsfeld'],
+  'tree-sitter-java': ['2017 Ayman Nadeem'],
+  'tree-sitter-javascript': ['2014 Max Brunsfeld'],
+  'tree-sitter-php': [
+    '2017 Josh Vera, GitHub',
+    '2019 Max Brunsfeld, Amaan Qureshi, Christian Frøystad, Caleb White',
+  ],
+  'tree-sitter-python': ['2016 Max Brunsfeld'],
+  'tree-sitter-ruby': ['2016 Rob Rix'],
+  'tree-sitter-typescript': ['2017 Max Brunsfeld'],
+};
+
+/** @returns {string} */
+function licences() {
+  const [mit] = /^Permission is hereby granted.*/ms.exec(readFileSync(at('LICENSE'), 'utf8'));
+  const builtByVsCode = Object.entries(COPYRIGHTS).map(
+    ([name, notices]) =>
+      `${name} (MIT)\n\n${notices.map((one) => `Copyright (c) ${one}\n`).join('')}\n${mit}`,
+  );
+  return licenceFile([...[VSCODE, CSHARP, KOTLIN, LUA].map(licenceOf), ...builtByVsCode]);
 }
 
-// The grammars are published with the reviewer, so their licences go with them.
-const LICENCES = {
-  'tree-sitter-wasm': join(vscode, '../LICENSE'),
-  csharp: join(from('tree-sitter-c-sharp'), 'LICENSE'),
-  kotlin: join(standalone('kotlin'), 'LICENSE'),
-  lua: join(standalone('lua'), 'LICENSE.md'),
-};
-for (const [name, file] of Object.entries(LICENCES))
-  copyFileSync(file, join(folder, 'grammars', `LICENSE-${name}.txt`));
+/** Every `npm ci` compresses them. Quality 9 would take four times as long, and save 4 %. */
+const BROTLI = { params: { [constants.BROTLI_PARAM_QUALITY]: 5, [constants.BROTLI_PARAM_LGWIN]: 24 } };
+
+/** @returns {Promise<void>} */
+export async function writeGrammars() {
+  const folder = at('packages/review/grammars');
+  const grammars = Object.entries(FILES).map(([language, source]) => [`${language}.wasm.br`, source]);
+  const outputs = [...grammars.map(([name]) => name), 'LICENSES.txt'].map((name) => join(folder, name));
+  const inputs = [
+    ...Object.values(FILES),
+    ...['package-lock.json', 'scripts/grammars.mjs', 'scripts/licences.mjs'].map(at),
+  ];
+  if (isUpToDate(outputs, inputs)) return;
+
+  const compressed = await Promise.all(
+    grammars.map(async ([name, source]) => [
+      name,
+      await promisify(brotliCompress)(readFileSync(source), BROTLI),
+    ]),
+  );
+  syncFolder(folder, new Map([...compressed, ['LICENSES.txt', licences()]]));
+  markUpToDate(outputs);
+}

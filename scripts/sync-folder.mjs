@@ -6,14 +6,14 @@ import { dirname, join } from 'node:path';
  * or a compiler can start during a build.
  *
  * @param {string} folder
- * @param {Map<string, string>} files The text of each file, by its path relative to the folder.
+ * @param {Map<string, string | Buffer>} files The content of each file, by its path relative to the folder.
  */
 export function syncFolder(folder, files) {
-  const wanted = new Map([...files].map(([path, text]) => [join(folder, path), text]));
-  for (const [file, text] of wanted) {
-    if (existsSync(file) && readFileSync(file, 'utf8') === text) continue;
+  const wanted = new Map([...files].map(([path, content]) => [join(folder, path), Buffer.from(content)]));
+  for (const [file, content] of wanted) {
+    if (existsSync(file) && readFileSync(file).equals(content)) continue;
     mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(`${file}.${process.pid}`, text);
+    writeFileSync(`${file}.${process.pid}`, content);
     renameSync(`${file}.${process.pid}`, file);
   }
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {

@@ -1,7 +1,8 @@
-import { rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { closedPort, eventually } from '../../../packages/testkit/src/index.ts';
 import { post, tally } from './support/http.ts';
 import {
@@ -35,6 +36,27 @@ const three = ({ start }: App) => Promise.all([start(), start(), start()]);
 const stateOf = async (server: NextServer) => JSON.parse((await server.plain()).body ?? '');
 const waiting = (server: NextServer, count: number) =>
   eventually(async () => (await stateOf(server)).queueLength === count, { what: `${count} waiters` });
+
+describe("Next.js's file tracing", () => {
+  /** The folders of the package from which the standalone output has files. */
+  const traced = ({ app }: Build): Set<string> =>
+    new Set(
+      readdirSync(join(app, '.next/standalone'), { recursive: true, encoding: 'utf8' }).flatMap(
+        (file) => /(?<=node_modules\/holdfast\/packages\/)\w+/.exec(file) ?? [],
+      ),
+    );
+
+  it('takes neither the command nor the reviewer along', () => {
+    expect([...traced(build)].filter((folder) => folder !== 'holdfast')).toEqual([]);
+  });
+
+  it('takes only the library along if the package is external', { timeout: 900_000 }, async () => {
+    const external = stageApp(build.packages, { serverExternalPackages: ['holdfast'] });
+    onTestFinished(() => rmSync(external.app, { recursive: true }));
+    await buildApp(external);
+    expect(traced(external)).toEqual(new Set(['holdfast']));
+  });
+});
 
 describe.concurrent('a Next.js production build', () => {
   it('needs no Redis, and has no warnings', () => {

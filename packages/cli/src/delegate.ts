@@ -1,20 +1,21 @@
-/** Delegates `bench`, `lab` and `review` to their optional packages. */
+/** Delegates `bench`, `lab` and `review` to their own programs. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
 import { EXIT } from './format/exit.ts';
 import { unavailable } from './format/failure.ts';
 import { signalNumber } from './run/command.ts';
 
 type Subcommand = 'bench' | 'lab' | 'review';
 
-const IN_A_CLONE = 'from a clone of the Holdfast repository: npm ci && npm run';
-const ADVICE: Readonly<Record<Subcommand, string>> = {
-  bench: `It is not on npm. Run it ${IN_A_CLONE} bench -- --quick`,
-  lab: `It is not on npm. Run it ${IN_A_CLONE} lab -- list`,
-  review:
-    'It is not on npm yet. In a clone of the Holdfast repository, run `npm ci && npm run build && npm pack ./packages/review`. ' +
-    'Then, in your project, run `npm install --save-dev /path/to/clone/holdfast-review-*.tgz`',
+/** The path is the same from `dist/` and from `bundle/`. */
+const BUNDLED_REVIEWER = new URL('../../review/bundle/main.js', import.meta.url);
+
+const IN_A_CLONE = 'It is not on npm. Run it from a clone of the Holdfast repository: npm ci && npm run';
+const ADVICE: Readonly<Record<Exclude<Subcommand, 'review'>, string>> = {
+  bench: `${IN_A_CLONE} bench -- --quick`,
+  lab: `${IN_A_CLONE} lab -- list`,
 };
 
 /** Runs the program with inherited stdio, and resolves with its exit code. */
@@ -29,11 +30,13 @@ export async function delegate(subcommand: Subcommand, args: readonly string[]):
   return typeof code === 'number' ? code : EXIT.signal + signalNumber(String(signal));
 }
 
+/** An installed `@holdfast/review` comes before the bundled one, since the project has chosen its version. */
 function resolveProgram(subcommand: Subcommand): string {
   const name = `@holdfast/${subcommand}`;
   try {
     return createRequire(import.meta.url).resolve(`${name}/dist/main.js`);
   } catch {
+    if (subcommand === 'review') return fileURLToPath(BUNDLED_REVIEWER);
     throw unavailable(`${name} is not installed. ${ADVICE[subcommand]}`);
   }
 }

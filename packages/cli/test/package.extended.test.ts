@@ -1,9 +1,9 @@
 /** Installs the packed tarball into an empty project. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
 import { folder } from './support/cli.ts';
 
@@ -48,6 +48,8 @@ test('contains only the required files and the bundled licences', () => {
     library: /^packages\/holdfast\/bundle\/[a-z0-9-]+\.c?js$/,
     types: /^packages\/holdfast\/bundle\/types\/.*\.d\.c?ts$/,
     program: /^packages\/cli\/(bin\/holdfast\.js|man\/holdfast\.1|bundle\/([\w-]+\.js|LICENSES\.txt))$/,
+    reviewer: /^packages\/review\/(drawings\.json|bundle\/(main\.js|web-tree-sitter\.wasm|LICENSES\.txt))$/,
+    grammars: /^packages\/review\/grammars\/([a-z]+\.wasm\.br|LICENSES\.txt)$/,
   };
   for (const kind of Object.values(kinds)) expect(files.some((file) => kind.test(file))).toBe(true);
   expect(files.filter((file) => !Object.values(kinds).some((kind) => kind.test(file)))).toEqual([]);
@@ -82,10 +84,81 @@ test('a global install includes the man page', () => {
   expect(existsSync(join(project, 'global/share/man/man1/holdfast.1'))).toBe(true);
 });
 
+describe('the reviewer', { timeout: 60_000 }, () => {
+  /** A lock without an expiry for each grammar, in the order of a report. */
+  const LOCKS = {
+    'lock.cs': 'class A { bool Lock(IDatabase db) => db.StringSet("lock", "1", when: When.NotExists); }',
+    'lock.go': 'package a\nfunc Lock() bool { return rdb.SetNX(ctx, "lock", 1, 0).Val() }',
+    'lock.java': 'class A { boolean lock() { return jedis.setnx("lock", "1") == 1; } }',
+    'lock.js': "export const lock = () => redis.setnx('lock', 1);",
+    'lock.kt': 'fun lock(): Boolean {\n  return jedis.setnx("lock", "1") == 1L\n}',
+    'lock.lua': "return redis.call('SETNX', KEYS[1], ARGV[1])",
+    'lock.php': "<?php function lock($redis) { return $redis->setnx('lock', 1); }",
+    'lock.py': "def lock():\n    return redis.setnx('lock', 1)",
+    'lock.rb': "def lock\n  redis.setnx('lock', 1)\nend",
+    'lock.ts': "export const lock = (): Promise<number> => redis.setnx('lock', 1);",
+    'lock.tsx': "export const lock = (): Promise<number> => redis.setnx('lock', 1);",
+  };
+  const review = (...args: string[]): string =>
+    execute(join(project, 'node_modules/.bin/holdfast'), 'review', ...args);
+  const read = (file: string): string => readFileSync(join(project, file), 'utf8');
+
+  beforeAll(() => {
+    mkdirSync(join(project, 'src'));
+    for (const [file, code] of Object.entries(LOCKS)) writeFileSync(join(project, 'src', file), `${code}\n`);
+  });
+
+  test('reads every language, and lists the inventory as JSON', () => {
+    expect(JSON.parse(review('src', '--inventory', '--json'))).toMatchObject(
+      Object.keys(LOCKS).map((file) => ({ file: `src/${file}`, kind: 'lock' })),
+    );
+    const grammars = readdirSync(join(installed, 'packages/review/grammars'));
+    expect(grammars.filter((file) => file.endsWith('.br'))).toHaveLength(Object.keys(LOCKS).length);
+  });
+
+  test('prints a report whose closing command writes the HTML page', () => {
+    const report = review('src/lock.py');
+    expect(report).toContain('src/lock.py:2');
+    execute('sh', '-c', /run:\n(.*)\n$/s.exec(report)?.[1] ?? '');
+    expect(read('holdfast-review.html')).toContain('<svg class="sequence"');
+  });
+
+  test('prints the inventory as text, and the findings as JSON', () => {
+    expect(review('src/lock.py', '--inventory')).toContain('src/lock.py:2');
+    expect(JSON.parse(review('src/lock.py', '--json'))).toMatchObject([{ line: 2, fault: 'no-expiry' }]);
+  });
+
+  test("writes SARIF and fails the build, with the commands of its page's workflow", () => {
+    const page = read('node_modules/holdfast/docs/tools/review.md');
+    const [sarif = '', check = ''] = page.match(/(?<=- run: )npx .*/g) ?? [];
+    execute('sh', '-c', sarif);
+    expect(JSON.parse(read('locks.sarif')).runs[0].results).toContainEqual(
+      expect.objectContaining({ ruleId: 'no-expiry' }),
+    );
+    expect(() => execute('sh', '-c', check)).toThrow(
+      expect.objectContaining({ status: 1, stdout: expect.stringContaining('src/lock.py:2') }),
+    );
+  });
+
+  test('has the licence of each grammar and of each bundled package', () => {
+    const licensed = (folder: string): string[] =>
+      read(`node_modules/holdfast/packages/review/${folder}/LICENSES.txt`)
+        .split('\n----\n\n')
+        .filter((text) => /Copyright \(c\) .*Permission is hereby granted/s.test(text))
+        .map((text) => text.slice(0, text.indexOf(' ')));
+    expect(licensed('bundle')).toEqual(['commander', 'web-tree-sitter']);
+    const needed = readdirSync(join(installed, 'packages/review/grammars'))
+      .filter((file) => file.endsWith('.br'))
+      .map((file) => file.replace('.wasm.br', '').replace('csharp', 'c-sharp').replace('tsx', 'typescript'));
+    expect(new Set(licensed('grammars').map((name) => name.replace(/^.*tree-sitter-/, '')))).toEqual(
+      new Set([...needed, 'wasm']), // @vscode/tree-sitter-wasm
+    );
+  });
+});
+
 test('explains how to get missing optional packages', () => {
   const program = join(project, 'node_modules/.bin/holdfast');
   expect(() => execute(program, 'lab')).toThrow(/@holdfast\/lab is not installed/);
-  expect(() => execute(program, 'review')).toThrow(/npm pack .*npm install --save-dev /);
   const { scripts } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
   for (const [subcommand, script] of Object.entries({ lab: 'lab', bench: 'bench' })) {
     expect(() => execute(program, subcommand)).toThrow(`npm ci && npm run ${script} -- `);

@@ -137,6 +137,21 @@ describe('the packed library', () => {
     expect(stdout).toBe('true,true,true,true\n');
   });
 
+  it('loads nothing of the command line or the reviewer, and no entry refers to them', async () => {
+    const program = `import('holdfast').then(() => require('./node_modules/holdfast/packages/holdfast/bundle/index.cjs'))`;
+    const env = { ...process.env, NODE_DEBUG: 'esm,module' };
+    const { stderr } = await run(process.execPath, ['-e', program], { cwd: folder, env, maxBuffer: 1e8 });
+    expect(new Set(stderr.match(/(?<=node_modules\/holdfast\/packages\/)\w+/g))).toEqual(
+      new Set(['holdfast']),
+    );
+
+    const bundle = join(folder, 'node_modules/holdfast/packages/holdfast/bundle');
+    const referring = readdirSync(bundle)
+      .filter((file) => /\.c?js$/.test(file))
+      .filter((file) => /\/(cli|review)\/|\.wasm/.test(readFileSync(join(bundle, file), 'utf8')));
+    expect(referring).toEqual([]);
+  });
+
   it.each([
     ['import', 'b.mjs', `import { Holdfast } from 'holdfast';`],
     ['require', 'b.cjs', `const { Holdfast } = require('holdfast');`],

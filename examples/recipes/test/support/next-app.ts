@@ -37,18 +37,25 @@ export interface Build {
   app: string;
 }
 
-/** Copies the recipe, the application's own files and the built library into a new folder. */
-export function stageApp(packages: string): Build {
+/** The command and the reviewer are there for the file tracing to leave behind. */
+const PACKAGE = [
+  ...['package.json', 'packages/holdfast/bundle', 'packages/holdfast/dist'],
+  ...['packages/cli/bin', 'packages/cli/bundle'],
+  ...['packages/review/bundle', 'packages/review/grammars', 'packages/review/drawings.json'],
+];
+
+/** Copies the recipe, the application's own files and the built package into a new folder. */
+export function stageApp(packages: string, options: { serverExternalPackages?: string[] } = {}): Build {
   const app = mkdtempSync(join(packages, 'app-'));
   for (const part of ['src/on-demand/nextjs', 'test/nextjs-overlay'])
     cpSync(join(ROOT, 'examples/recipes', part), app, { recursive: true });
-  for (const part of ['package.json', 'packages/holdfast/bundle', 'packages/holdfast/dist'])
+  for (const part of PACKAGE)
     cpSync(join(ROOT, part), join(app, 'node_modules/holdfast', part), { recursive: true });
   // The tests hold and queue renders for longer than a request should take.
   const route = join(app, 'app/api/render/route.ts');
   setConstant(route, 'WAIT_MS', 10_000);
   setConstant(route, 'MAX_HOLD_MS', 60_000);
-  const config = { output: 'standalone', outputFileTracingRoot: packages };
+  const config = { output: 'standalone', outputFileTracingRoot: packages, ...options };
   writeFileSync(join(app, 'next.config.mjs'), `export default ${JSON.stringify(config)};`);
   writeFileSync(join(app, 'package.json'), '{ "private": true }');
   const compilerOptions = { strict: true, allowJs: true, target: 'es2022' };

@@ -7,7 +7,7 @@ export function addDelegates(program: Command, exitWith: ExitWith): void {
   for (const [subcommand, what] of [
     ['bench', 'run the benchmarks (requires @holdfast/bench)'],
     ['lab', 'explore race conditions in hand-written locks (requires @holdfast/lab)'],
-    ['review', 'find locking bugs in source code (requires @holdfast/review)'],
+    ['review', 'find locking bugs in source code'],
   ] as const)
     program
       .command(subcommand)

@@ -1,5 +1,5 @@
 // @module-tag nightly
-/** `holdfast review` works from the packed packages, in a project that has nothing else. */
+/** `@holdfast/review` beside `holdfast`, in a project that has nothing else. (packages/cli tests `holdfast` alone.) */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import { execute, newFolder, newProject, pack, ROOT } from './support.ts';
 const folder = newFolder();
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('the installed reviewer finds what the one in the repository finds, and writes its page', {
+test('an installed reviewer replaces the bundled one, and both find what the one in the repository finds', {
   timeout: 600_000,
 }, async () => {
   const reviewer = await execute(ROOT, [
@@ -39,6 +39,7 @@ test('the installed reviewer finds what the one in the repository finds, and wri
   expect(readFileSync(join(project, 'locks.html'), 'utf8')).toContain('<svg');
 
   const [, hint = ''] = /run:\n(.*)\n$/s.exec(await review()) ?? [];
+  expect(hint).toContain('node_modules/@holdfast/review/');
   await execute(project, ['sh', '-c', hint]);
   expect(readFileSync(join(project, 'holdfast-review.html'), 'utf8')).toContain('<svg');
 
@@ -47,5 +48,12 @@ test('the installed reviewer finds what the one in the repository finds, and wri
   const built = [process.execPath, join(ROOT, 'packages/review/dist/main.js'), cases];
   // The closing command names the program by its path.
   const withoutHint = (report: string): string => report.replace(/run:\n.*\n$/s, '');
-  expect(withoutHint(await review(cases))).toBe(withoutHint(await execute(project, built)));
+  const expected = withoutHint(await execute(project, built));
+  expect(withoutHint(await review(cases))).toBe(expected);
+  expect(await execute(project, ['npx', '--no', 'holdfast-review', 'lock.js'])).toContain('lock.js:1');
+
+  rmSync(join(project, 'node_modules/@holdfast'), { recursive: true });
+  const bundled = await review(cases);
+  expect(bundled).toContain('node_modules/holdfast/packages/review/bundle/');
+  expect(withoutHint(bundled)).toBe(expected);
 });

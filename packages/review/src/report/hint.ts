@@ -1,8 +1,6 @@
 /** The command that a report suggests for seeing how its bugs fail. */
 import { isAbsolute, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
-
-const PROGRAM = fileURLToPath(new URL('../../bin/holdfast-review.js', import.meta.url));
+import { PROGRAM } from '../own-files.ts';
 
 /**
  * It names the program by its path: `holdfast` may not be on the PATH, and `npx` would fetch a missing

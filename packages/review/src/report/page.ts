@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { DetailedFinding } from '../finding.ts';
+import { DRAWINGS } from '../own-files.ts';
 import type { Fault } from '../rules/fault.ts';
 import { EXTEND, RELEASE } from '../rules/fixes.ts';
 import type { Scan } from '../scan.ts';
@@ -39,7 +40,7 @@ pre mark { background: var(--wrong); color: inherit; display: block; }
 article { border-top: 1px solid var(--rule); margin-top: 1.6rem; }`;
 
 export function page(scan: Scan): string {
-  const drawn = JSON.parse(readFileSync(new URL('../../drawings.json', import.meta.url), 'utf8')) as Drawings;
+  const drawn = JSON.parse(readFileSync(DRAWINGS, 'utf8')) as Drawings;
   const bugs = bugsOf(scan.findings);
   const faults = [...new Set(bugs.map(([{ fault }]) => fault))];
   return `<!doctype html>

@@ -1,7 +1,8 @@
 /** Parses source text into `Code` with tree-sitter's WebAssembly parsers. */
 import { readFile } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
+import { brotliDecompressSync } from 'node:zlib';
 import { Language as Grammar, type Node, Parser } from 'web-tree-sitter';
+import { grammarFile } from '../own-files.ts';
 import type { Code, Language, Unit } from './code.ts';
 import { CSHARP } from './languages/csharp.ts';
 import { GO } from './languages/go.ts';
@@ -37,9 +38,9 @@ export async function prepare(language: Language): Promise<void> {
   if (parsers.has(language)) return;
   started ??= Parser.init();
   await started;
-  const file = fileURLToPath(new URL(`../../grammars/${language}.wasm`, import.meta.url));
+  const grammar = brotliDecompressSync(await readFile(grammarFile(language)));
   const parser = new Parser();
-  parser.setLanguage(await Grammar.load(await readFile(file)));
+  parser.setLanguage(await Grammar.load(grammar));
   parsers.set(language, parser);
 }
 
