@@ -1,7 +1,7 @@
 /** Computes hash slots (Redis Cluster specification, "Key distribution model"). */
 
 /** CRC-16/XMODEM, as in Redis Cluster. */
-function crc16(bytes: Uint8Array): number {
+export function crc16(bytes: Uint8Array): number {
   let crc = 0;
   for (const byte of bytes) {
     crc ^= byte << 8;

@@ -125,6 +125,11 @@ export function flightKeys(
   };
 }
 
+/** The key in which a node of a quorum remembers tokens for longer than each lock's own fence. */
+export function sharedFenceKey(prefix: string): string {
+  return `${prefix}${RESERVED}fences`;
+}
+
 /** The key of the process info: its host, pid and label. */
 export function processKey(clientId: string, prefix: string): string {
   return `${prefix}${RESERVED}process:${clientId}`;

@@ -4,7 +4,7 @@
  */
 import { scripts } from '../lua/generated-all.ts';
 import { keySlot } from '../protocol/hash-slot.ts';
-import { readWriteKeys, semaphoreKeys } from '../protocol/keys.ts';
+import { readWriteKeys, semaphoreKeys, sharedFenceKey } from '../protocol/keys.ts';
 import { entryKind } from '../protocol/wire-format.ts';
 import type { Features } from './capabilities.ts';
 import type { Snapshot } from './guard.ts';
@@ -20,6 +20,7 @@ import { RedisSemaphore } from './redis/redis-semaphore.ts';
 import { RedisSlots } from './redis/redis-slots.ts';
 import { RedisStore, type RedisStoreOptions } from './redis/redis-store.ts';
 import { RedisVoter } from './redis/redis-voter.ts';
+import { fenceGroup, SharedFence } from './redis/shared-fence.ts';
 import type { SemaphoreRules, StoredLock, StoredLocks, StoredSemaphore } from './stored.ts';
 import type { CallLimits } from './target.ts';
 
@@ -41,6 +42,7 @@ export class CompleteStore extends RedisStore {
   };
 
   private readonly fences: KnownFences;
+  private readonly sharedFence: SharedFence;
 
   constructor(options: RedisStoreOptions) {
     super(options, BATCHABLE);
@@ -51,6 +53,9 @@ export class CompleteStore extends RedisStore {
       together: (locks, snapshot) => this.together(locks, snapshot),
     } satisfies Partial<Features>);
     this.fences = new KnownFences(options.clock, !options.client.cluster);
+    this.sharedFence = new SharedFence(
+      options.client.cluster ? undefined : sharedFenceKey(this.rules.prefix),
+    );
   }
 
   /**
@@ -68,8 +73,8 @@ export class CompleteStore extends RedisStore {
   }
 
   /** This server as one node of a quorum. */
-  voter(name: string): RedisVoter {
-    return new RedisVoter(this.lockOf(name, true), this.fences);
+  voter(name: string, group = fenceGroup(name)): RedisVoter {
+    return new RedisVoter(this.lockOf(name, true), this.fences, this.sharedFence, group);
   }
 
   slots(name: string): RedisSlots {

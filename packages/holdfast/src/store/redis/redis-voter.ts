@@ -2,6 +2,7 @@
 
 import { GivenUpError } from '../../errors.ts';
 import { scripts } from '../../lua/generated-all.ts';
+import type { Script } from '../../lua/script.ts';
 import type { QueueEntry, RenewReply } from '../../protocol/grant.ts';
 import { HOLDER_MARK, valueParts } from '../../protocol/holder-id.ts';
 import { crypto } from '../../util/crypto.ts';
@@ -9,6 +10,7 @@ import type { CallLimits, ReleaseReply, ReplacedLease } from '../target.ts';
 import type { KnownFences } from './known-fences.ts';
 import type { RedisLock } from './redis-lock.ts';
 import { QUEUE_TTL_MS, texts } from './replies.ts';
+import type { FenceShare, SharedFence } from './shared-fence.ts';
 
 export interface Ballot {
   readonly holderId: string;
@@ -59,6 +61,9 @@ export class RedisVoter {
   constructor(
     readonly lock: RedisLock,
     readonly fences: KnownFences,
+    private readonly shared: SharedFence,
+    /** The lock's member of the shared fence. */
+    private readonly group: string,
   ) {}
 
   async vote(ballot: Ballot, limits: CallLimits): Promise<Vote> {
@@ -73,8 +78,7 @@ export class RedisVoter {
     const { holderId, ttlMs, stamp, entry, ticket = '' } = ballot;
     const member = entry === undefined ? '' : lock.member(entry);
     const args = [holderId, String(ttlMs), String(stamp), member, ticket, String(QUEUE_TTL_MS)];
-    const call = { limits, subject: lock };
-    const vote = voteOf(texts(await lock.runner.script(scripts.vote, lock.scriptKeys, args, call)));
+    const vote = voteOf(texts(await this.run(scripts.vote, lock.scriptKeys, args, limits)));
     if (vote.kind === 'yes') this.fences.add(lock.key);
     return vote;
   }
@@ -84,7 +88,7 @@ export class RedisVoter {
     const { lock } = this;
     const keys = [lock.keys.lock, lock.keys.fence];
     const args = [value, String(ttlMs), String(stamp)];
-    return lock.runner.script(scripts.take, keys, args, { limits, subject: lock }).then(
+    return this.run(scripts.take, keys, args, limits).then(
       (reply) => takeVote(reply as readonly unknown[], holderId),
       (error: unknown) => {
         // Redis before 7.0 does not support NX with GET.
@@ -103,8 +107,13 @@ export class RedisVoter {
   /** The node's vote on an adoption; `held` if it does not have the lease. */
   async adopt(from: ReplacedLease, { holderId, ttlMs, stamp }: Ballot, limits: CallLimits): Promise<Vote> {
     const { lock } = this;
-    const call = lock.adoption(from, holderId, ttlMs, String(stamp));
-    return adoptVote(texts(await lock.runner.run({ ...call, limits, subject: lock })));
+    const { script, keys, args } = lock.adoption(from, holderId, ttlMs, String(stamp));
+    const call = { limits, subject: lock };
+    const send = (share?: FenceShare) =>
+      share === undefined
+        ? lock.runner.script(script, keys, args, call)
+        : lock.runner.script(scripts.voteAdopt, [...keys, share.key], [share.group, ...args], call);
+    return adoptVote(texts(await this.shared.run(this.group, call, send)));
   }
 
   renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
@@ -120,7 +129,9 @@ export class RedisVoter {
     entry?: QueueEntry,
     takenMs?: number,
   ): Promise<ReleaseReply> {
-    return this.lock.release(value, limits, entry, takenMs, String(stamp));
+    const { lock } = this;
+    const send = (share?: FenceShare) => lock.release(value, limits, entry, takenMs, String(stamp), share);
+    return this.shared.run(this.group, { limits, subject: lock }, send);
   }
 
   /** Takes back a vote. The waiter keeps its place in the queue. */
@@ -135,10 +146,23 @@ export class RedisVoter {
     const { lock } = this;
     const [, token = ''] = valueParts(value);
     const keys = lock.scriptKeys.slice(0, 2);
-    await lock.runner.script(scripts.topUp, keys, [value, String(ttlMs), token], {
-      limits,
-      subject: lock,
-    });
+    await this.run(scripts.topUp, keys, [value, String(ttlMs), token], limits);
+  }
+
+  /** Runs a script whose last key and argument are the shared fence and the group, if the node allows it. */
+  private run(
+    script: Script,
+    keys: readonly string[],
+    args: readonly string[],
+    limits: CallLimits,
+  ): Promise<unknown> {
+    const { runner } = this.lock;
+    const call = { limits, subject: this.lock };
+    return this.shared.run(this.group, call, (share) =>
+      share === undefined
+        ? runner.script(script, keys, args, call)
+        : runner.script(script, [...keys, share.key], [...args, share.group], call),
+    );
   }
 }
 

@@ -1,0 +1,109 @@
+/** Over a quorum, a name leaves a key only for minutes, except where scripts may not touch the shared fence. */
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { eventually } from '../../../testkit/src/index.ts';
+import { fenceKey, freshName, Nodes, openQuorum, type Peer } from './support/nodes.ts';
+
+const SHARED = 'holdfast:fences';
+const HOUR_MS = 3_600_000;
+const NARROW = ['~lock:*', '~holdfast:{lock:*', '~holdfast:process:*', '&holdfast:*', '+@all'];
+
+let nodes: Nodes;
+beforeAll(async () => {
+  nodes = await Nodes.start();
+});
+beforeEach(async () => {
+  await nodes.each('FLUSHALL');
+});
+afterAll(() => nodes[Symbol.asyncDispose]());
+
+const hoursLeft = async (key: string) =>
+  (await nodes.each('PTTL', key)).map((ms) => (Number(ms) < 0 ? ms : Math.round(Number(ms) / HOUR_MS)));
+
+async function asUser(...rules: string[]): Promise<Peer> {
+  await nodes.each('ACL', 'SETUSER', 'app', 'reset', 'on', '>secret', ...rules);
+  return openQuorum(nodes.servers, { client: { username: 'app', password: 'secret' } });
+}
+
+/** Ways to use a name, each of which resolves with its last token. */
+const USES: Record<string, (peer: Peer, name: string) => Promise<number>> = {
+  'a single use': ({ holdfast }, name) => holdfast.lock(name).use((lease) => lease.fencingToken),
+  async 'repeated uses'(peer, name) {
+    await peer.holdfast.lock(name).use(() => peer.drain());
+    await peer.drain();
+    return peer.holdfast.lock(name).use((lease) => lease.fencingToken);
+  },
+  async 'a hand-off'({ holdfast, drain }, name) {
+    const first = await holdfast.lock(name).acquire();
+    await drain();
+    const next = holdfast.lock(name).use((lease) => lease.fencingToken);
+    await eventually(async () => (await nodes.queues(name)).every((length) => length === 1));
+    await first.release();
+    return next;
+  },
+  async 'an adoption'({ holdfast, drain }, name) {
+    const first = await holdfast.lock(name).acquire();
+    await drain();
+    await using adopted = await holdfast.adopt(first.detach());
+    return adopted.fencingToken;
+  },
+};
+
+it.each(Object.entries(USES))('after %s, tokens outlast the own fence and a wrong clock', async (_, use) => {
+  const name = freshName();
+  await nodes.each('ZADD', fenceKey(name), String((Date.now() + 5 * HOUR_MS) * 1000), 'alone');
+  await using before = await nodes.open();
+  const token = await use(before, name);
+  await before.drain();
+  expect([await hoursLeft(fenceKey(name)), await hoursLeft(SHARED)]).toEqual([
+    [0, 0, 0],
+    [48, 48, 48],
+  ]);
+  await nodes.each('DEL', fenceKey(name));
+  await using after = await openQuorum(nodes.servers);
+  expect(await after.holdfast.lock(name).use((lease) => lease.fencingToken)).toBeGreaterThan(token);
+});
+
+it.each(Object.entries(USES))(
+  'with narrow key patterns, %s keeps the own fence for two days',
+  async (_, use) => {
+    await using peer = await asUser(...NARROW);
+    const name = freshName();
+    await peer.holdfast.lock(freshName()).use(() => peer.drain());
+    await use(peer, name);
+    await peer.drain();
+    expect([await hoursLeft(fenceKey(name)), await hoursLeft(SHARED)]).toEqual([
+      [48, 48, 48],
+      [-2, -2, -2],
+    ]);
+  },
+);
+
+it('a lease is released although the key has been forbidden since its grant', async () => {
+  await using peer = await asUser('~*', '&*', '+@all');
+  const name = freshName();
+  const lease = await peer.holdfast.lock(name).acquire();
+  await peer.drain();
+  await nodes.each('ACL', 'SETUSER', 'app', 'resetkeys', 'resetchannels', ...NARROW);
+  expect(await lease.release()).toBe('released');
+  await nodes.nothingLeft(name);
+});
+
+it('a forbidden name does not make a process give up the shared fence', async () => {
+  await using peer = await asUser(...NARROW, `~${SHARED}`);
+  await expect(peer.holdfast.lock('admin').tryAcquire()).rejects.toThrow(/permission/);
+  const name = freshName();
+  await peer.holdfast.lock(name).use(() => peer.drain());
+  expect(await hoursLeft(fenceKey(name))).toEqual([0, 0, 0]);
+});
+
+it('nodes that check slots grant locks, and keep the own fence for two days', async () => {
+  await using sharded = await Nodes.start(3, { lines: ['cluster-enabled yes'] });
+  await sharded.each('CLUSTER', 'ADDSLOTS', ...Array.from({ length: 16_384 }, (_, slot) => String(slot)));
+  await eventually(async () =>
+    (await sharded.each('CLUSTER', 'INFO')).every((info) => /state:ok/.test(String(info))),
+  );
+  await using peer = await sharded.open();
+  const name = freshName();
+  await peer.holdfast.lock(name).use(() => peer.drain());
+  for (const ms of await sharded.each('PTTL', fenceKey(name))) expect(ms).toBeGreaterThan(47 * HOUR_MS);
+});
