@@ -39,6 +39,7 @@ export interface StoreSettings {
   readonly commandTimeoutMs: number;
   readonly minReplicas: number;
   readonly warn: (code: string, message: string) => void;
+  readonly warnEachTime: (code: string, message: string) => void;
 }
 
 export interface Internals {
@@ -90,7 +91,16 @@ export class HoldfastLocks implements AsyncDisposable {
     const clock = monotonicClock;
     const events = new Events();
     const warn = events.warn.bind(events);
-    const store = open(client, { clock, prefix, clientId, commandTimeoutMs, minReplicas, warn });
+    const warnEachTime = events.warnEachTime.bind(events);
+    const store = open(client, {
+      clock,
+      prefix,
+      clientId,
+      commandTimeoutMs,
+      minReplicas,
+      warn,
+      warnEachTime,
+    });
     assertTurns(settings, store);
     const { template, asyncContext } = options ?? {};
     const session = new Session(store, clock, clientId, events, commandTimeoutMs, template, asyncContext);

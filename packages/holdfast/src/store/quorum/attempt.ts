@@ -16,6 +16,7 @@ import type { NodeReply } from './votes.ts';
 
 export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
   readonly deadlineAt: number;
+  readonly isWrite = true;
   /** The nodes that were asked for their votes. */
   readonly asked: number[] = [];
   private readonly call: OpenBroadcast;

@@ -15,7 +15,7 @@ import type { Registered, Registry } from '../../util/registry.ts';
 import { withResolvers } from '../../util/resolvers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 import type { QuorumNode } from './node.ts';
-import { majorityOf, majoritySettled, type NodeReply } from './votes.ts';
+import { majorityOf, majoritySettled, type NodeReply, valuesOf } from './votes.ts';
 
 /** An overdue node still gets twice the time that the others took, within these bounds. */
 const GRACE = { minMs: 5, maxMs: 100 };
@@ -33,6 +33,8 @@ export interface BroadcastRequest<T> {
   /** The deadline of all nodes, with a single timer, for calls that are `untimed` themselves. */
   readonly deadlineAt?: number;
   readonly ttlMs?: number;
+  /** Whether a node that is full or read-only refuses it. */
+  readonly isWrite?: boolean;
   readonly subject?: Subject;
   /** Called with each reply that comes before the deadline. */
   onReply?(node: number, value: T): void;
@@ -78,7 +80,7 @@ export class Broadcast<T> implements Timed, Unanswered {
   private readonly outcome = withResolvers<readonly NodeReply<T>[]>();
 
   constructor(
-    nodes: readonly QuorumNode[],
+    private readonly nodes: readonly QuorumNode[],
     private readonly clock: Clock,
     private readonly request: BroadcastRequest<T>,
     private readonly unanswered: Pick<Registry<Unanswered>, 'add' | 'delete'>,
@@ -162,6 +164,7 @@ export class Broadcast<T> implements Timed, Unanswered {
 
   private onReply(node: QuorumNode, value: T, sentAt: number): void {
     node.replied(this.clock.now() - sentAt);
+    node.health.replied(this.request.isWrite === true);
     const inTime = this.settle(node);
     if (inTime) this.request.onReply?.(node.index, value);
     if (this.isDecided || !inTime) {
@@ -173,6 +176,7 @@ export class Broadcast<T> implements Timed, Unanswered {
   }
 
   private failed(node: QuorumNode, error: unknown): void {
+    if (this.isDecided) this.blame(node, error);
     if (!this.settle(node)) return;
     // A call that was abandoned before its deadline says nothing about the node.
     node.silent = error instanceof ConnectionError && !(error instanceof GivenUpError);
@@ -209,8 +213,20 @@ export class Broadcast<T> implements Timed, Unanswered {
   private end(): void {
     this.isDecided = true;
     clearTimeout(this.grace);
-    for (const node of this.spared.splice(0)) this.settle(node);
+    const spared = this.spared.splice(0);
+    for (const node of spared) this.settle(node);
     this.outcome.resolve(this.replies);
+    for (const node of this.nodes) {
+      const reply = this.replies[node.index];
+      if (reply?.state === 'failed') this.blame(node, reply.error);
+      else if (spared.includes(node)) this.blame(node, undefined);
+    }
+  }
+
+  /** Without a majority, the call itself reports the failure, and the cause may be in this process. */
+  private blame(node: QuorumNode, error: unknown): void {
+    if (valuesOf(this.replies).length >= majorityOf(this.replies.length))
+      node.health.failed(error, this.request.isWrite === true);
   }
 }
 

@@ -4,6 +4,7 @@ import { setBounded } from '../../util/bounded-map.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { CompleteStore } from '../complete-store.ts';
 import type { CallLimits } from '../target.ts';
+import { NodeHealth } from './node-health.ts';
 
 const MAX_STRANGERS = 10_000;
 
@@ -19,6 +20,7 @@ export class QuorumNode {
    * without permission to read it.
    */
   runId: string | undefined;
+  readonly health: NodeHealth;
   private identifying: { readonly done: Promise<void>; readonly deadlineAt: number } | undefined;
   private known = false;
   private returns = 0;
@@ -33,7 +35,12 @@ export class QuorumNode {
     readonly store: CompleteStore,
     private readonly clock: Clock,
     private readonly identified: (node: QuorumNode, serverUs: number, sentAt: number) => void,
-  ) {}
+    warn?: (code: string, message: string) => void,
+  ) {
+    this.health = new NodeHealth(clock, (problem) =>
+      warn?.('HOLDFAST_NODE_FAILING', `${this.label} ${problem}`),
+    );
+  }
 
   /** For error messages: `node 2 (ioredis, 10.0.0.2:6379)`. */
   get label(): string {

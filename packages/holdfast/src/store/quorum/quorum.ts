@@ -37,10 +37,11 @@ export class Quorum {
     stores: readonly CompleteStore[],
     readonly clock: Clock,
     private readonly commandTimeoutMs: number,
+    warn: (code: string, message: string) => void,
   ) {
     this.majority = majorityOf(stores.length);
     this.stamps = new Stamps(clock, this.majority);
-    this.nodes = stores.map((store, i) => new QuorumNode(i, store, clock, this.identified));
+    this.nodes = stores.map((store, i) => new QuorumNode(i, store, clock, this.identified, warn));
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Renews a lease on all nodes, and restores it on nodes that have lost it (a top-up). */
 
 import { withResolvers } from '../../util/resolvers.ts';
+import { at } from './node.ts';
 import type { OpenBroadcast } from './open-broadcasts.ts';
 import type { QuorumParts } from './rules.ts';
 import type { NodeReply } from './votes.ts';
@@ -39,8 +40,14 @@ export async function renewOnAllNodes<T, C>(
   const topUp = (node: number, confirmed: C, { ended }: OpenBroadcast) => {
     if (ended) return;
     const own = openBroadcasts.begin(value, 1);
-    renewal
-      .topUp(node, confirmed)
+    const { health } = at(quorum.nodes, node);
+    const toppedUp = renewal.topUp(node, confirmed);
+    // A process that only renews has no other sign that the node is full.
+    toppedUp.then(
+      () => health.replied(true),
+      (error: unknown) => health.failed(error, true),
+    );
+    toppedUp
       .finally(() => own.settled())
       .then(() => (own.ended ? renewal.giveBack(node) : undefined))
       .catch(() => {});

@@ -1,0 +1,132 @@
+/** The warning of a node that fails while the others form a majority, in virtual time. */
+import { describe, expect, test } from 'vitest';
+import { type Command, Holdfast } from '../../src/index.ts';
+import { scripts } from '../../src/lua/generated-all.ts';
+import { Connection } from './connection.ts';
+import { sleep } from './distant.ts';
+import { ModelServer } from './server/model-server.ts';
+import { EPOCH_MS, seeded } from './world.ts';
+
+type Fault = (command: Command, send: () => Promise<unknown>) => Promise<unknown>;
+
+const WRITES = [scripts.vote, scripts.take, scripts.topUp, scripts.slotsVote].flatMap(({ sha, body }) => [
+  sha,
+  body,
+]);
+const refusesWrites =
+  (text: string): Fault =>
+  (command, send) =>
+    WRITES.includes(command.head?.[0] ?? '') ? Promise.reject(new Error(text)) : send();
+const FULL = refusesWrites("OOM command not allowed when used memory > 'maxmemory'.");
+const SILENT: Fault = () => new Promise(() => {});
+const FAULTS: [string, Fault, RegExp][] = [
+  ['full', FULL, /OOM/],
+  ['a replica', refusesWrites("READONLY You can't write against a read only replica."), /READONLY/],
+  ['silent', SILENT, /no reply/],
+  ['disconnected', () => Promise.reject(new Error('Connection is closed.')), /no reply/],
+];
+
+interface Scene {
+  readonly holdfast: Holdfast;
+  readonly faults: (Fault | undefined)[];
+  readonly servers: readonly ModelServer[];
+  /** Uses a new lock twice a second. */
+  work(seconds: number): Promise<void>;
+}
+
+/** Resolves with the warnings, each with the second at which it came. */
+function warningsOf(
+  scenario: (scene: Scene) => Promise<void>,
+): Promise<{ second: number; message: string }[]> {
+  return seeded(1, async (time, random) => {
+    const owner = { pausedUntil: 0, isDead: false };
+    const servers = [0, 1, 2].map(() => new ModelServer(() => EPOCH_MS + time.now));
+    const faults: Scene['faults'] = [];
+    const clients = servers.map((server, node) => {
+      const connection = new Connection(
+        { time, server, random, delayMs: () => 1, log: () => {} },
+        owner,
+        true,
+      );
+      const send = (command: Command) =>
+        (faults[node] ?? ((_, pass) => pass()))(command, () => connection.send(command));
+      return Object.create(connection, { send: { value: send } });
+    });
+    const warnings: { second: number; message: string }[] = [];
+    let names = 0;
+    let isOver = false;
+    const outcome = time.as(owner, async () => {
+      const holdfast = new Holdfast(clients, { waitMs: 400 });
+      holdfast.on('warning', ({ code, message }) => {
+        if (code === 'HOLDFAST_NODE_FAILING') warnings.push({ second: Math.floor(time.now / 1000), message });
+      });
+      const work = async (seconds: number) => {
+        for (const end = time.now + 1000 * seconds; time.now < end; await sleep(500))
+          await holdfast
+            .lock(`order:${names++}`)
+            .use(() => sleep(20))
+            .catch(() => {});
+      };
+      await holdfast.lock('first').use(() => {});
+      await scenario({ holdfast, faults, servers, work }).finally(() => holdfast.close());
+    });
+    void Promise.allSettled([outcome]).then(() => (isOver = true));
+    await time.run(() => isOver);
+    await time.run(() => false);
+    await outcome;
+    return warnings;
+  });
+}
+
+describe.each(FAULTS)('a node that is %s', (_, fault, error) => {
+  test('is reported after ten seconds, once for each outage', async () => {
+    const warnings = await warningsOf(async ({ faults, work }) => {
+      for (const seconds of [20, 15]) {
+        faults[1] = fault;
+        await work(seconds);
+        faults[1] = undefined;
+        await work(15);
+      }
+    });
+    expect(warnings.map(({ message }) => message)).toEqual(
+      Array(2).fill(expect.stringMatching(new RegExp(`^node 2 .*last error: .*${error.source}`))),
+    );
+    expect([10, 11]).toContain(warnings[0]?.second);
+  });
+
+  test('for a few seconds now and then is not reported', async () => {
+    const warnings = await warningsOf(async ({ faults, work }) => {
+      for (let i = 0; i < 2; i++) {
+        faults[1] = fault;
+        await work(4);
+        faults[1] = undefined;
+        await work(5);
+      }
+    });
+    expect(warnings).toEqual([]);
+  });
+});
+
+test.each([300, 2_000, 5_000])('a node that replies after %i ms is not reported', async (ms) => {
+  const warnings = await warningsOf(async ({ faults, work }) => {
+    faults[1] = (_, send) => sleep(ms).then(send);
+    await work(25);
+  });
+  expect(warnings).toEqual([]);
+});
+
+test('a process that has lost all nodes blames none', async () => {
+  const warnings = await warningsOf(async ({ faults, work }) => {
+    faults.push(SILENT, SILENT, SILENT);
+    await work(15);
+  });
+  expect(warnings).toEqual([]);
+});
+
+test('a process that only renews reports a full node that lacks its lease', async () => {
+  const warnings = await warningsOf(async ({ holdfast, faults }) => {
+    faults[1] = FULL;
+    await holdfast.lock('leader').use(() => sleep(30_000));
+  });
+  expect(warnings).toEqual([{ second: 10, message: expect.stringMatching(/OOM/) }]);
+});
