@@ -17,7 +17,12 @@
    -DTOPUP=2     … and the top-up is in flight for arbitrarily long
    -DRESTARTS=n  nodes restart without their key …
    -DKEPT=1      … but with their fence
+   -DSHARED=1    the lock's own fence expires at any time. Each node also has the shared fence of the lock's group, which
+                 every script raises with the own one, and which other names raise too
    Deliberately broken:
+   -DSHARED=2    a node ignores the shared fence
+   -DSHARED=3    the fast path does not raise it
+   -DSHARED=4    a top-up recreates the own fence from its token alone
    -DSTRICT=0    a node also takes a stamp that equals its fence
    -DRESERVE=2   a reservation counts as a vote
    -DOWN=1       after the fast path, the script counts its own value as a vote, whatever the fence
@@ -26,7 +31,7 @@
    -DTOPUP=3     nodes are topped up without a majority
    -DTOPUP=4     nodes are topped up during an attempt, and counted as votes
    -DLOWERS=1    a top-up sets the fence to its token
-   Not modelled: mutual exclusion (quorum-lock), where stamps come from (any stamp will do), a fence that expires (a day). */
+   Not modelled: mutual exclusion (quorum-lock), where stamps come from (any stamp will do), a shared fence that expires (two days). */
 #ifndef CLIENTS
 #define CLIENTS 2
 #endif
@@ -66,12 +71,22 @@
 #ifndef LOWERS
 #define LOWERS 0
 #endif
+#ifndef SHARED
+#define SHARED 0
+#endif
 #define NODES 3
 #define AT(c, n) ((c) * NODES + (n))
 #define value(c, t) ((c) * (STAMPS + 1) + (t) + 1)
 #define isFor(n, c) (key[n] == 0 || (key[n] - 1) / (STAMPS + 1) == c)      /* free, or its own */
 #define mayTopUp(n, c) (key[n] != value(c, stamp[c]) && isFor(n, c))
-#define above(t, n) ((t) > fence[n] || (!STRICT && (t) == fence[n]))
+#if SHARED
+#define last(n) (fence[n] > 0 || SHARED == 2 -> fence[n] : group[n])
+#define share(n) group[n] = max(group[n], fence[n])
+#else
+#define last(n) fence[n]
+#define share(n) skip
+#endif
+#define above(t, n) ((t) > last(n) || (!STRICT && (t) == last(n)))
 #define max(a, b) ((a) > (b) -> (a) : (b))
 #define majority(bits) ((bits) == 3 || (bits) > 4)
 #define SENT 1
@@ -79,6 +94,9 @@
 #define DECIDE 3                 /* … and its ZADD failed: the script is in flight */
 
 byte key[NODES]; byte fence[NODES];
+#if SHARED
+byte group[NODES];
+#endif
 byte vote[CLIENTS * NODES];
 bool top[CLIENTS * NODES];       /* a top-up in flight */
 byte stamp[CLIENTS];             /* of the attempt or the lease; 0 = none */
@@ -97,7 +115,8 @@ inline ends(c, n) {
 inline said(c, n) { yes[c] = (holds[c] -> 0 : yes[c] | (1 << n)) }
 inline topUp(c, n) {
   key[n] = value(c, stamp[c]);
-  fence[n] = (LOWERS -> stamp[c] : max(fence[n], stamp[c]))
+  fence[n] = (LOWERS -> stamp[c] : max((SHARED == 4 -> fence[n] : last(n)), stamp[c]));
+  share(n)
 }
 
 active [CLIENTS] proctype client() {
@@ -142,10 +161,10 @@ active [CLIENTS * NODES] proctype node() {
   byte c = (_pid - CLIENTS) / NODES; byte n = (_pid - CLIENTS) % NODES; byte i;
 end: do
   :: d_step { vote[AT(c, n)] == SENT && isFor(n, c) && above(stamp[c], n) ->          /* vote.lua */
-       key[n] = value(c, stamp[c]); fence[n] = stamp[c]; said(c, n); vote[AT(c, n)] = 0 }
+       key[n] = value(c, stamp[c]); fence[n] = stamp[c]; share(n); said(c, n); vote[AT(c, n)] = 0 }
 #if RESERVE
-  :: d_step { vote[AT(c, n)] == SENT && isFor(n, c) && stamp[c] < fence[n] ->
-       key[n] = value(c, stamp[c]); vote[AT(c, n)] = 0;
+  :: d_step { vote[AT(c, n)] == SENT && isFor(n, c) && stamp[c] < last(n) ->
+       key[n] = value(c, stamp[c]); fence[n] = last(n); vote[AT(c, n)] = 0;
        if
        :: RESERVE == 2 -> said(c, n)
        :: else
@@ -156,17 +175,27 @@ end: do
        key[n] = value(c, stamp[c]); vote[AT(c, n)] = TAKEN }
   :: d_step { vote[AT(c, n)] == TAKEN ->                                              /* ZADD GT CH */
        if
-       :: stamp[c] > fence[n] -> fence[n] = stamp[c]; said(c, n); vote[AT(c, n)] = 0
+       :: stamp[c] > fence[n] && (!SHARED || fence[n] > 0) ->
+          fence[n] = stamp[c];
+#if SHARED != 3
+          share(n);
+#endif
+          said(c, n); vote[AT(c, n)] = 0
        :: else -> vote[AT(c, n)] = DECIDE
        fi }
   :: d_step { vote[AT(c, n)] == DECIDE && isFor(n, c) && (above(stamp[c], n) || (OWN && key[n] != 0)) ->
-       key[n] = value(c, stamp[c]); fence[n] = max(fence[n], stamp[c]); said(c, n); vote[AT(c, n)] = 0 }
+       key[n] = value(c, stamp[c]); fence[n] = max(fence[n], stamp[c]); share(n); said(c, n); vote[AT(c, n)] = 0 }
 #endif
 #if TOPUP == 2
   :: d_step { top[AT(c, n)] && mayTopUp(n, c) -> topUp(c, n); top[AT(c, n)] = false }
 #endif
   :: d_step { key[n] != 0 && isFor(n, c) && (!TIMED || key[n] != value(c, stamp[c])) -> key[n] = 0 }
+#if SHARED
+  :: d_step { c == 0 && fence[n] > 0 -> fence[n] = 0 }
+  :: d_step { c == 0 && group[n] < STAMPS -> group[n]++ }
+#else
   :: d_step { c == 0 && fence[n] < STAMPS -> fence[n]++ }
+#endif
 #if RESTARTS
   :: d_step { c == 0 && restarts < RESTARTS && (!AWAY || (stamp[0] == 0 && stamp[1] == 0)) ->
        restarts++; key[n] = 0; fence[n] = (KEPT -> fence[n] : 0);
