@@ -239,7 +239,7 @@ test.runIf(canShiftClock())(
   },
 );
 
-test.for([1, 3])('leaves no keys behind on %i server(s)', { tags: ['extended'] }, async (count) => {
+test.for([1, 3])('leaves no keys of its own on %i server(s)', { tags: ['extended'] }, async (count) => {
   const nodes = await Promise.all(Array.from({ length: count }, () => started()));
   const { checks } = await doctor(
     '',
@@ -249,7 +249,22 @@ test.for([1, 3])('leaves no keys behind on %i server(s)', { tags: ['extended'] }
     'app',
   );
   expect(checks.locks?.status).toBe('ok');
-  for (const node of nodes) expect(await node.command('KEYS', '*')).toEqual([]);
+  const shared = count === 1 ? [] : ['app:holdfast:fences'];
+  for (const node of nodes) {
+    expect(await node.command('KEYS', '*')).toEqual(shared);
+    for (const key of shared) expect(await node.command('PTTL', key)).toBeGreaterThan(0);
+  }
+});
+
+test("keeps the tokens in a quorum's shared fence", { tags: ['extended'] }, async () => {
+  const nodes = await Promise.all([started(), started(), started()]);
+  const ahead = String((Date.now() + 3_600_000) * 1000);
+  for (const node of nodes) await node.command('ZADD', 'app:holdfast:fences', ahead, '7');
+  await doctor('', '--quorum', nodes.map(({ url }) => url).join(), '--prefix', 'app');
+  for (const node of nodes)
+    expect(Number(await node.command('ZSCORE', 'app:holdfast:fences', '7'))).toBeGreaterThanOrEqual(
+      Number(ahead),
+    );
 });
 
 test.for(['EVAL', 'ZADD'])('fails a server with %s disabled', { tags: ['extended'] }, async (command) => {

@@ -18,6 +18,9 @@ const WITHIN_MS = 2_000;
  */
 const LONG_LIVED = /^holdfast:(\{.*\}:(fence|offers|guard|commit-\d+):|process:)/;
 
+/** A node of a quorum may keep this one key, with an expiry and at most this many members. */
+const SHARED_FENCE = { key: 'holdfast:fences', maxMembers: 4_096 };
+
 /** Keys that faults have written. */
 const FILLER = /^(fill|many):/;
 
@@ -95,7 +98,15 @@ export async function leakedKeys(
   // A fault between the two commands of the shard probe leaves its keys, for a minute at most.
   const isProbe = (key: string, i: number): boolean =>
     key.includes('holdfast:probe:') && (expiries[i] ?? 0) <= 60_000;
-  const unexpected = keys.filter((key, i) => !LONG_LIVED.test(key) && !own.includes(key) && !isProbe(key, i));
+  const members = keys.includes(SHARED_FENCE.key)
+    ? Number(await server.command('ZCARD', SHARED_FENCE.key))
+    : 0;
+  const isExpected = (key: string, i: number): boolean =>
+    LONG_LIVED.test(key) ||
+    own.includes(key) ||
+    isProbe(key, i) ||
+    (key === SHARED_FENCE.key && members <= SHARED_FENCE.maxMembers);
+  const unexpected = keys.filter((key, i) => !isExpected(key, i));
   const persistent = keys.filter((_, i) => expiries[i] === -1);
   const contents = await Promise.all(unexpected.map((key) => contentOf(server, key)));
   return [
