@@ -115,6 +115,46 @@ describe('a vote', () => {
   });
 });
 
+describe('a vote for all slots or none', () => {
+  const voteForAll = (who: string, stamp: number, limit: number, slots: number[], nowUs = NOW) =>
+    run('slotsVote', KEYS, [who, HOUR, stamp, limit, slots.length, `all,${slots}`, '', NOW, HOUR], { nowUs });
+
+  test.each([
+    [END - 1, null],
+    [END, `${B}:101 ${END + HOUR_US}`],
+  ])('at %i, beside a lease of slot 0, leaves %s in slot 1', async (nowUs, value) => {
+    await vote(A, 100, '0');
+    await voteForAll(B, 101, 2, [0, 1], nowUs);
+    expect(await slot(1)).toBe(value);
+  });
+
+  test('takes as many commands for 1,000 slots as for two, and so do a renewal and a release', async () => {
+    const counts: string[] = [];
+    for (const permits of [2, 1_000]) {
+      await command('FLUSHALL');
+      await command('CONFIG', 'RESETSTAT');
+      await voteForAll(
+        A,
+        100,
+        permits,
+        Array.from({ length: permits }, (_, index) => index),
+      );
+      await run('slotsRenew', ['slots'], [`${A}:100`, 2 * HOUR]);
+      const last = await slot(permits - 1);
+      await release(`${A}:100`);
+      expect([last, await slot(permits - 1)]).toEqual([`${A}:100 ${END + HOUR_US}`, null]);
+      counts.push(
+        String(
+          String(await command('INFO', 'commandstats'))
+            .match(/cmdstat_h\w+:calls=\d+/g)
+            ?.sort(),
+        ),
+      );
+    }
+    expect(counts).toEqual([expect.stringContaining('hset'), counts[0]]);
+  });
+});
+
 describe('a release', () => {
   test.each([
     [`${A}:100`, 'released', null],
