@@ -1,4 +1,4 @@
-/* The terms of a hand-off on one server: full grant, offer, confirmation and skip (parts/offers.lua).
+/* The terms of a hand-off on one server: full grant, offer, confirmation and skip (parts/queue/offers.lua).
 
    The last of WAITERS waiters has a healthy process of its own. The others share a process that can fall silent with its
    subscription open, and may or may not return. A script is one step. A waiter is fresh from joining until any later
@@ -79,7 +79,7 @@ byte arrival[WAITERS]; byte expiredLeases[2]; byte expiredOffers[2];
 byte silences; byte slow; byte losses;
 hidden byte i; hidden byte first;
 
-/* parts/hand-off.lua. `self` is the waiter whose request runs it, `own` the process whose release does. */
+/* parts/lock/hand-off.lua. `self` is the waiter whose request runs it, `own` the process whose release does. */
 inline handOff(self, own) {
   owner = NOBODY; isFull = false;
   do

@@ -119,7 +119,7 @@ inline take(c, t) {
 }
 inline grantTo(c) { last++; assert(last < 30); owner = c + 1; ownToken = last; live[c] = last }
 
-/* parts/hand-off.lua. `to`: who got it; `self` when the caller was first; NOBODY when the queue is empty. */
+/* parts/lock/hand-off.lua. `to`: who got it; `self` when the caller was first; NOBODY when the queue is empty. */
 inline handOff(self, to, i) {
   to = 0;
   do
@@ -181,7 +181,7 @@ end: do
           :: else
           fi;
           if
-          :: owner != c + 1 ->                               /* parts/join.lua */
+          :: owner != c + 1 ->                               /* parts/queue/join.lua */
              if :: place == 0 -> tail++; place = tail :: else fi;
              if :: ticket[c] == 0 -> ticket[c] = place :: else fi;
              reply[c] = QUEUED

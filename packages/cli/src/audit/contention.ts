@@ -82,7 +82,7 @@ async function withWaiters(redis: Redis, locks: readonly Observed[]) {
   return found;
 }
 
-/** The members are described in the library's `lua/parts/leave.lua` and `read-write-state.lua`. */
+/** The members are described in the library's `lua/parts/semaphore/leave.lua` and `read-write-state.lua`. */
 async function oldestLease(redis: Redis, key: string, nowUs: number): Promise<Lease | undefined> {
   const scores = new Map<string, number>();
   for (let from = 0, more = true; more; from += PAGE) {

@@ -178,7 +178,8 @@ export class Poller {
   private placeLost(first: Waiter): void {
     const subscribed = this.messages.ensureSubscribed(this.target);
     this.hasDropped = !subscribed;
-    // But a release may have reserved the lock for one that had just begun to wait (`parts/hand-off.lua`).
+    // But a release may have reserved the lock for one that had just begun to wait
+    // (`parts/lock/hand-off.lua`).
     const since = this.clock.now() - RESERVED_MS;
     for (const waiter of this.waiters) {
       if (waiter === first) continue;

@@ -1,6 +1,6 @@
 /**
- * Keys that a transaction has read, and that may expire before it writes them. `lua/parts/expired-keys.lua`
- * says what the server does then.
+ * Keys that a transaction has read, and that may expire before it writes them.
+ * `lua/parts/transaction/expired-keys.lua` says what the server does then.
  */
 import { type Guarded, keysOf } from './command-keys.ts';
 

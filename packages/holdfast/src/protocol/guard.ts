@@ -1,6 +1,6 @@
 /**
  * The user's commands in `guard()` and `transact()`, which the server runs only while the lease is held. They
- * are checked here, and run by `lua/parts/run-commands.lua`.
+ * are checked here, and run by `lua/parts/transaction/run-commands.lua`.
  */
 
 import { GuardedWriteError, type Subject } from '../errors.ts';

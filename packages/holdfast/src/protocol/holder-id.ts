@@ -61,8 +61,9 @@ const INFINITE_STEP = PATIENCE_CLASSES.length / 2 - 1;
 /**
  * The caller's timeout bucket, which the code calls its patience class.
  *
- * Under overload, only callers of the same class change places (`lua/parts/overload.lua`). They all have a
- * signal or none, and their `waitMs` differ by less than a factor of 1.5, between 30 ms and 19 minutes.
+ * Under overload, only callers of the same class change places (`lua/parts/queue/overload.lua`). They all
+ * have a signal or none, and their `waitMs` differ by less than a factor of 1.5, between 30 ms and 19
+ * minutes.
  */
 export function patienceClass(waitMs: number, hasSignal: boolean): string {
   const finiteStep = Math.min(

@@ -15,37 +15,37 @@ export interface LockKeys {
   readonly name: string;
   /** A string: the value of the lease, or that of another library's lock. */
   readonly lock: string;
-  /** A sorted set with one member: the last fencing token (see `lua/parts/fence.lua`). */
+  /** A sorted set with one member: the last fencing token (see `lua/parts/lock/fence.lua`). */
   readonly fence: string;
   /** A sorted set: waiters by ticket. */
   readonly queue: string;
-  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/offers.lua`). */
+  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/queue/offers.lua`). */
   readonly offers: string;
 }
 
 export interface SemaphoreKeys {
   readonly name: string;
   /**
-   * A sorted set: the leases by their end, and more (see `lua/parts/leave.lua`). A lock is a string, so one
-   * key cannot be both.
+   * A sorted set: the leases by their end, and more (see `lua/parts/semaphore/leave.lua`). A lock is a
+   * string, so one key cannot be both.
    */
   readonly permits: string;
   /** A sorted set: waiters by ticket. */
   readonly waiters: string;
-  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/offers.lua`). */
+  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/queue/offers.lua`). */
   readonly offers: string;
 }
 
 export interface ReadWriteKeys {
   readonly name: string;
   /**
-   * A sorted set: the leases by their end, and more (see `lua/parts/read-write-state.lua`). It has no
-   * `#limit`, unlike that of a semaphore.
+   * A sorted set: the leases by their end, and more (see `lua/parts/read-write/read-write-state.lua`). It has
+   * no `#limit`, unlike that of a semaphore.
    */
   readonly leases: string;
   /** A sorted set: waiters by ticket. */
   readonly turns: string;
-  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/offers.lua`). */
+  /** A sorted set: processes with an unconfirmed offer (see `lua/parts/queue/offers.lua`). */
   readonly offers: string;
 }
 

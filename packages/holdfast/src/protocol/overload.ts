@@ -1,11 +1,11 @@
 /**
- * Tells whether the rule of `lua/parts/overload.lua` is in force, and has to change with it. This is not a
- * script, because the read-only user of `holdfast audit` may not run any. Pure functions.
+ * Tells whether the rule of `lua/parts/queue/overload.lua` is in force, and has to change with it. This is
+ * not a script, because the read-only user of `holdfast audit` may not run any. Pure functions.
  */
 
 /** The same number is in `lua/parts/constants.lua`. */
 const OVERLOAD_STRIKES = 8;
-/** See `lua/parts/overload-record.lua`. */
+/** See `lua/parts/queue/overload-record.lua`. */
 const RECORD = /^overload (\d+) (\d+) (\d+) (\d+) (\d+) /;
 
 /** A class of callers that keep running out of time. */

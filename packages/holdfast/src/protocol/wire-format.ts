@@ -17,7 +17,7 @@ export function entryKind(sharded: boolean, quorum: boolean): EntryKind {
  * The entry as it is stored in the queue: `holderId leaseMs kind channel`; in the queue of a semaphore or a
  * read-write lock the kind comes after the request: `permits slots`, or the mode. An odd `leaseMs` marks one
  * that no message could reach when it joined: so a release can tell it from one whose process has died (see
- * lua/parts/hand-off.lua).
+ * lua/parts/lock/hand-off.lua).
  */
 export function entryText(entry: QueueEntry, kind: EntryKind, wants = ''): string {
   const { holderId, leaseMs, channel, unsubscribed = false } = entry;
@@ -34,7 +34,7 @@ export interface GrantMessage {
   readonly fencingToken: number;
   /** The server's clock when the lease began, in µs. */
   readonly startedUs: number;
-  /** 0 for an offer, which the waiter has to confirm: see `lua/parts/offers.lua`. */
+  /** 0 for an offer, which the waiter has to confirm: see `lua/parts/queue/offers.lua`. */
   readonly leaseMs: number;
   readonly slots?: readonly number[] | undefined;
 }

@@ -15,7 +15,7 @@ export async function isWaitedIn(server: RedisProcess, queue: string, count: num
 
 /**
  * Waits until every waiter is past its first half second, during which a dead one briefly delays the others
- * (see lua/parts/hand-off.lua).
+ * (see lua/parts/lock/hand-off.lua).
  */
 export function waitedForAWhile(server: RedisProcess, queue: string): Promise<unknown> {
   const isOver = async () => {

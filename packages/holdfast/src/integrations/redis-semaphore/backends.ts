@@ -34,7 +34,7 @@ export interface Backend {
 const MAX_IDENTIFIER_LENGTH = 512;
 /** The result of `lease.detach()` is accepted as an identifier, too. It starts with this. */
 const DETACHED = '{"holdfast":';
-/** In redis-semaphore, each caller's own limit applies. See `lua/parts/limit-version.lua`. */
+/** In redis-semaphore, each caller's own limit applies. See `lua/parts/semaphore/limit-version.lua`. */
 const OVERRIDING_VERSION = -1;
 
 const evaluate: Evaluate = (client, method, script, keyCount, args) =>

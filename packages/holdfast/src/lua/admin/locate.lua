@@ -15,7 +15,8 @@ local reply = { '', '0' }
 for i = 2, #KEYS do reply[1] = reply[1] .. redis.call('exists', KEYS[i]) end
 
 -- Read the texts that may begin with a holderId: a lock's value, the last members of a sorted set of leases
--- (parts/leave.lua, parts/read-write-state.lua), or a quorum semaphore's hash (parts/slots.lua).
+-- (parts/semaphore/leave.lua, parts/read-write/read-write-state.lua), or a quorum semaphore's hash
+-- (parts/quorum-semaphore/slots.lua).
 local value = read('get', mainKey)
 if value then reply[2] = '1' end
 local texts = value and { value } or read('zrange', mainKey, -100, -1)

@@ -13,7 +13,7 @@ local function text(us) return string.format('%.0f', us) end
 local function add(...) for _, field in ipairs({ ... }) do rows[#rows + 1] = tostring(field or '') end end
 
 -- Returns the holderId of the oldest lease in a sorted set. It skips the holders in the set `ended`,
--- cooldowns (parts/leave.lua) and placeholders (parts/placeholder-id.lua), up to 2,000 of them.
+-- cooldowns (parts/semaphore/leave.lua) and placeholders (parts/placeholder-id.lua), up to 2,000 of them.
 --
 -- The members `=holderId` are scored with minus their token, so the oldest has the highest negative score.
 -- This goes down from there by rank, since Redis 6.0 and the ACL rule have no reverse range.
@@ -49,8 +49,9 @@ for i, key in ipairs(KEYS) do
   elseif kind == 'zset' then
     local limit, held, weight = unpack(redis.call('zmscore', key, '#limit', '#held', '#weight'))
     if limit or weight then
-      -- A semaphore has #limit (parts/leave.lua), and a read-write lock #weight (parts/read-write-state.lua).
-      -- In both, a lease's score is its expiry in µs. All other members have scores below 1e12.
+      -- A semaphore has #limit (parts/semaphore/leave.lua), and a read-write lock #weight
+      -- (parts/read-write/read-write-state.lua). In both, a lease's score is its expiry in µs. All other
+      -- members have scores below 1e12.
       local first = redis.call('zrange', key, '(' .. text(now), '+inf', 'byscore', 'limit', 0, 1, 'withscores')
       local whose = string.match(first[1] or '', '^(hf1%-%S+) ')
       local expired = {}

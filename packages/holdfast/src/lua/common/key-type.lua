@@ -4,8 +4,9 @@
 -- exist)
 local mainKey = KEYS[1]
 
--- Each primitive is recognised by something that it always stores: see parts/leave.lua,
--- parts/read-write-state.lua and parts/slots.lua. A lock's value begins with the mark of a holderId.
+-- Each primitive is recognised by something that it always stores: see parts/semaphore/leave.lua,
+-- parts/read-write/read-write-state.lua and parts/quorum-semaphore/slots.lua. A lock's value begins with the
+-- mark of a holderId.
 local kind = redis.call('type', mainKey).ok
 if kind == 'zset' and redis.call('zscore', mainKey, '#limit') then return 'semaphore' end
 if kind == 'zset' and redis.call('zscore', mainKey, '#weight') then return 'read-write lock' end

@@ -1,15 +1,16 @@
 -- Returns who holds the lock and who waits, for `inspect`. Read-only.
 -- KEYS[1] lockKey    has 'holderId:token' while it is held (docs/internals/protocol.md, "Formats")
--- KEYS[2] fenceKey   the last token: see parts/fence.lua
--- KEYS[3] queueKey   the waiters: see parts/join.lua
--- KEYS[4] offersKey  unconfirmed offers, and records of overload: see parts/offers.lua
+-- KEYS[2] fenceKey   the last token: see parts/lock/fence.lua
+-- KEYS[3] queueKey   the waiters: see parts/queue/join.lua
+-- KEYS[4] offersKey  unconfirmed offers, and records of overload: see parts/queue/offers.lua
 -- Returns {state ('free', 'ours' or 'foreign'), holder, remainingMs, token, queueLength, nowUs, {clientId,
--- ticket, …}, the result of parts/overload-state.lua}; all strings. 'foreign' means another library. A holder
--- is given without its secret: a holderId from character 27 on (docs/internals/protocol.md, "Formats").
+-- ticket, …}, the result of parts/queue/overload-state.lua}; all strings. 'foreign' means another library. A
+-- holder is given without its secret: a holderId from character 27 on (docs/internals/protocol.md,
+-- "Formats").
 local lockKey, fenceKey, queueKey, offersKey = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 
 -- Read the holder and its token or, for a free lock, the last token.
---! fence
+--! lock/fence
 local value = redis.call('get', lockKey)
 local state, holder, token = 'free', '', ''
 if value then
@@ -29,7 +30,7 @@ local queued = redis.call('zrange', queueKey, 0, 99, 'withscores')
 for i = 1, #queued, 2 do
   waiters[i], waiters[i + 1] = string.match(queued[i], '^[^.]+%.(%S+) ') or '', queued[i + 1]
 end
---! overload-state
+--! queue/overload-state
 return {
   state,
   string.sub(holder or '', 27),

@@ -1,10 +1,10 @@
 -- Returns a semaphore's state on one node of a quorum, for `inspect`. Read-only.
--- KEYS[1] slotsKey   the semaphore's hash: see parts/slots.lua
--- KEYS[2] queueKey   the helper key `waiters`: see parts/join.lua
--- KEYS[3] offersKey  unconfirmed offers, and records of overload: see parts/offers.lua
+-- KEYS[1] slotsKey   the semaphore's hash: see parts/quorum-semaphore/slots.lua
+-- KEYS[2] queueKey   the helper key `waiters`: see parts/queue/join.lua
+-- KEYS[3] offersKey  unconfirmed offers, and records of overload: see parts/queue/offers.lua
 -- Returns {nowUs, limit or '', queueLength, {slot, holder, token, endsUs, …}, {clientId, permits, ticket, …},
--- the result of parts/overload-state.lua}. A holder is given without its secret: a holderId from character 27
--- on (docs/internals/protocol.md, "Formats").
+-- the result of parts/queue/overload-state.lua}. A holder is given without its secret: a holderId from
+-- character 27 on (docs/internals/protocol.md, "Formats").
 local slotsKey, queueKey, offersKey = KEYS[1], KEYS[2], KEYS[3]
 
 --! now-us
@@ -28,6 +28,6 @@ for i = 1, #first, 2 do
   local clientId, permits = string.match(first[i], '^hf1%-[%w_-]+%.([%w_-]+) %d+ (%d+) ')
   for _, field in ipairs({ clientId, permits, first[i + 1] }) do waiters[#waiters + 1] = field end
 end
---! overload-state
+--! queue/overload-state
 local overload = overloadState(queueKey, offersKey)
 return { string.format('%.0f', nowUs), limit or '', tostring(redis.call('zcard', queueKey)), held, waiters, overload }

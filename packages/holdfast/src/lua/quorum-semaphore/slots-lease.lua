@@ -1,5 +1,5 @@
 -- Finds a semaphore's lease on one node of a quorum by its token, for `forceRelease`. Read-only.
--- KEYS[1] slotsKey     the semaphore's hash: see parts/slots.lua
+-- KEYS[1] slotsKey     the semaphore's hash: see parts/quorum-semaphore/slots.lua
 -- ARGV[1] wantedToken
 -- Returns holderId:token, or '' when it has no slot here
 local slotsKey = KEYS[1]

@@ -1,5 +1,5 @@
 -- Sets the expiry of the slots that this holder still has on one node of a quorum. Never takes a new one.
--- KEYS[1] slotsKey    the semaphore's hash: see parts/slots.lua
+-- KEYS[1] slotsKey    the semaphore's hash: see parts/quorum-semaphore/slots.lua
 -- ARGV[1] leaseValue  the caller's 'holderId:token'
 -- ARGV[2] ttlMs       the length of the lease, from now
 -- ARGV[3] shortens    optional; without it, a later expiry is kept
@@ -12,7 +12,7 @@ local leaseValue, ttlMs, shortens = ARGV[1], ARGV[2], ARGV[3]
 --! now-us
 local nowUs, clockError = clockUs()
 if clockError then return clockError end
---! slots
+--! quorum-semaphore/slots
 local node = { key = slotsKey, nowUs = nowUs }
 local holder, token = string.match(leaseValue, '^([^:]+):(%d+)$')
 

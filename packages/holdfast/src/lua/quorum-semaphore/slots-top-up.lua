@@ -1,6 +1,6 @@
 -- Restores the vote of a node that has lost slots, for a holder that has just renewed them on a majority. A
 -- fence never goes down.
--- KEYS[1] slotsKey    the semaphore's hash: see parts/slots.lua
+-- KEYS[1] slotsKey    the semaphore's hash: see parts/quorum-semaphore/slots.lua
 -- ARGV[1] leaseValue  the caller's 'holderId:token'
 -- ARGV[2] ttlMs       the length of the lease, from now
 -- ARGV[3] slots       the lease's slots, such as '3,7'
@@ -11,7 +11,7 @@ local leaseValue, ttlMs, slots = ARGV[1], ARGV[2], ARGV[3]
 --! now-us
 local nowUs, clockError = clockUs()
 if clockError then return clockError end
---! slots
+--! quorum-semaphore/slots
 local node = { key = slotsKey, nowUs = nowUs }
 local holder, token = string.match(leaseValue, '^([^:]+):(%d+)$')
 

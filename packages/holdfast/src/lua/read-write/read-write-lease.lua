@@ -1,5 +1,5 @@
 -- Finds a lease by its token or its upgrade's token, for `forceRelease`. Read-only.
--- KEYS[1] leasesKey    the lock's sorted set: see parts/read-write-state.lua
+-- KEYS[1] leasesKey    the lock's sorted set: see parts/read-write/read-write-state.lua
 -- ARGV[1] wantedToken
 -- Returns {holderId, the lease's own token}, or {} when there is none; all strings
 local leasesKey = KEYS[1]

@@ -1,5 +1,5 @@
 -- Finds a lease by its token, for `forceRelease`. Read-only.
--- KEYS[1] permitsKey   the semaphore's sorted set: see parts/leave.lua
+-- KEYS[1] permitsKey   the semaphore's sorted set: see parts/semaphore/leave.lua
 -- ARGV[1] wantedToken
 -- Returns {holderId, permits}, or {} when there is none; all strings
 local permitsKey = KEYS[1]

@@ -5,7 +5,7 @@
 -- that the runs up to 42 are only for callers that came before 9000.25 ms, by the server's clock.
 --
 -- KEYS[1] lockKey       has 'holderId:token' while it is held (docs/internals/protocol.md, "Formats")
--- KEYS[2] resultKey     see parts/store-result.lua
+-- KEYS[2] resultKey     see parts/single-flight/store-result.lua
 -- KEYS[3] forgottenKey  the mark
 -- Returns 1, or 0 if there was nothing to forget
 local lockKey, resultKey, forgottenKey = KEYS[1], KEYS[2], KEYS[3]
@@ -31,7 +31,7 @@ redis.call('pexpire', forgottenKey, markMs)
 redis.call('set', forgottenKey, mark, 'px', markMs)
 
 -- If the result is still valid for new callers, end its validity now.
---! store-result
+--! single-flight/store-result
 if token and tonumber(keepMs) > tonumber(ttlMs) - redis.call('pttl', resultKey) then
   storeResult(resultKey, hidden .. token, nowMs, nowMs, string.sub(stored, start))
 end

@@ -4,8 +4,8 @@
 -- ARGV[1] holderId      identifies the caller's acquire, and its lease
 -- ARGV[2] ttlMs         the length of the lease, from now
 -- ARGV[3] lockKeyCount  how many of the keys belong to the locks: four for each
--- ARGV[4…]              the reads: see parts/read-commands.lua
--- Returns {the reply of acquire-all.lua}, after a grant with the results of parts/run-reads.lua
+-- ARGV[4…]              the reads: see parts/transaction/read-commands.lua
+-- Returns {the reply of acquire-all.lua}, after a grant with the results of parts/transaction/run-reads.lua
 local holderId, ttlMs, lockKeyCount = ARGV[1], ARGV[2], ARGV[3]
 
 --! script lock/acquire-all
@@ -13,5 +13,5 @@ local lockKeys = {}
 for i = 1, tonumber(lockKeyCount) do lockKeys[i] = KEYS[i] end
 local reply = acquireAll(lockKeys, { holderId, ttlMs })
 if reply[1] == 'busy' then return { reply } end
---! run-reads
+--! transaction/run-reads
 return runReads(KEYS, #lockKeys + 1, ARGV, 4, reply)

@@ -3,21 +3,22 @@
 -- ended: 'again' if every write succeeded, and 'failed' if at least one did not.
 -- KEYS[1…]            the four keys of lock/release.lua for each lock; then the record; then the keys of the
 --                     writes
--- ARGV[1] leasesText  the caller's leases: see parts/check-leases.lua
+-- ARGV[1] leasesText  the caller's leases: see parts/transaction/check-leases.lua
 -- ARGV[2] ownChannel  the channel of the caller's process, whose waiters are notified through the reply;
 --                     '' = none
--- ARGV[3…]            the writes: see parts/read-commands.lua
+-- ARGV[3…]            the writes: see parts/transaction/read-commands.lua
 -- Returns one of:
 --   {'done', the reply of lock/release.lua for each lock}; if a write has failed, 'ok' or 'error' and the
 --     reply follow for each write
 --   the same list for a duplicate, with the record in place of 'done', and without the writes' replies
---   {'lost' or 'expired', the lock's number}, or the error of parts/admit-writes.lua; nothing has been
+--   {'lost' or 'expired', the lock's number}, or the error of parts/transaction/admit-writes.lua; nothing has
+--   been
 --     written or released
 local leasesText, ownChannel = ARGV[1], ARGV[2]
 
---! check-leases
---! run-commands
---! admit-writes
+--! transaction/check-leases
+--! transaction/run-commands
+--! transaction/admit-writes
 --! script lock/release
 local leases, gone = checkLeases(KEYS, leasesText, 4)
 local record, fields, failedWrites = KEYS[4 * #leases + 1], { 'done', nil }, nil
@@ -35,7 +36,7 @@ if not gone and redis.call('set', record, 'again', 'px', tostring(COMMIT_TTL_MS)
     failedWrites = writes
     redis.call('set', record, 'failed', 'px', tostring(COMMIT_TTL_MS))
   end
-  -- `afterWrites` preserves the expiries of keys that were read: see parts/expired-keys.lua.
+  -- `afterWrites` preserves the expiries of keys that were read: see parts/transaction/expired-keys.lua.
   if afterWrites then afterWrites() end
 else
   -- With a record, this is a duplicate. Without one, a lease has ended before the commit.
@@ -55,5 +56,5 @@ for i = 1, #leases do
   if fields[i + 1] == 'more' then redis.call('pexpire', record, tostring(DAY_MS)) end
 end
 if not failedWrites then return fields end
---! append-results
+--! transaction/append-results
 return appendResults(fields, failedWrites, true)

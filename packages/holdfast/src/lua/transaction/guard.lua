@@ -5,22 +5,22 @@
 -- again. guard-end.lua shortens that.
 --
 -- KEYS[1…]            the locks; then the guard key of each; then the commands' keys
--- ARGV[1] leasesText  the caller's leases: see parts/check-leases.lua
+-- ARGV[1] leasesText  the caller's leases: see parts/transaction/check-leases.lua
 -- ARGV[2] callNumber  counts the lease's calls from 1; '' for reads that may run twice, and need no guard
 --                     keys
 -- ARGV[3] callRole    'guard', or the 'reads' or 'writes' of a transaction
--- ARGV[4…]            the commands: see parts/read-commands.lua
+-- ARGV[4…]            the commands: see parts/transaction/read-commands.lua
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command; {'lost' or 'expired', the
--- lock's number}; {'again'}; or the error of parts/admit-writes.lua. The reads of a transaction add fields:
--- see parts/run-reads.lua
+-- lock's number}; {'again'}; or the error of parts/transaction/admit-writes.lua. The reads of a transaction
+-- add fields: see parts/transaction/run-reads.lua
 local leasesText, callNumber, callRole = ARGV[1], ARGV[2], ARGV[3]
 
---! check-leases
---! read-commands
---! run-commands
---! append-results
---! run-reads
---! admit-writes
+--! transaction/check-leases
+--! transaction/read-commands
+--! transaction/run-commands
+--! transaction/append-results
+--! transaction/run-reads
+--! transaction/admit-writes
 local leases, gone = checkLeases(KEYS, leasesText, 1)
 local count, role = #leases, callRole
 if callNumber == '' then return gone or runReads(KEYS, count + 1, ARGV, 4, 'done') end

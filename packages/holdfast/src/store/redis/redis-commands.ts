@@ -1,4 +1,7 @@
-/** Passes the user's commands to a script, and reads their results. See `lua/parts/read-commands.lua`. */
+/**
+ * Passes the user's commands to a script, and reads their results. See
+ * `lua/parts/transaction/read-commands.lua`.
+ */
 import type { ExpiringKey } from '../../protocol/expiring-keys.ts';
 import type { Guarded } from '../../protocol/guard.ts';
 import { leaseValue } from '../../protocol/holder-id.ts';
@@ -38,7 +41,7 @@ export function resultsOf(fields: readonly unknown[], commands: readonly Guarded
   return { results, expiring: expiringKeys(fields.slice(results.length), commands) };
 }
 
-/** The reverse of `typed` in `lua/parts/append-results.lua`. */
+/** The reverse of `typed` in `lua/parts/transaction/append-results.lua`. */
 function untyped(reply: unknown, found: { hasReplacement: boolean }): unknown {
   if (Array.isArray(reply)) return reply.map((one) => untyped(one, found));
   const text = String(reply);

@@ -1,7 +1,7 @@
 /**
- * The key in which one node of a quorum remembers the tokens of all locks (`lua/parts/shared-fence.lua`), and
- * whether scripts may touch it. A Cluster, a service that checks slots and a narrow ACL rule all refuse a
- * script that names it, before the script runs.
+ * The key in which one node of a quorum remembers the tokens of all locks
+ * (`lua/parts/quorum-lock/shared-fence.lua`), and whether scripts may touch it. A Cluster, a service that
+ * checks slots and a narrow ACL rule all refuse a script that names it, before the script runs.
  */
 import { GivenUpError, ServerRefusedError, type Subject } from '../../errors.ts';
 import { isPermissionMissing, isRecoverable } from '../../failure.ts';

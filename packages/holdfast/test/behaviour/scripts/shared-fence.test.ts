@@ -1,4 +1,4 @@
-/** The shared fence of a quorum's node: see the invariant in `lua/parts/shared-fence.lua`. */
+/** The shared fence of a quorum's node: see the invariant in `lua/parts/quorum-lock/shared-fence.lua`. */
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../testkit/src/random.ts';
 import { A, B, C, HOUR, LIVE, NOW, scriptServer } from '../support/scripts.ts';

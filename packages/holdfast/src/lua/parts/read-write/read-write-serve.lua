@@ -1,6 +1,6 @@
---! read-write-state
---! read-write-change
---! serve
+--! read-write/read-write-state
+--! read-write/read-write-change
+--! queue/serve
 
 -- Serves a read-write lock's queue. A request is a mode, or 'holder:token/number' for an upgrade. See
 -- read-write-expiry.lua for `lock`, and serve.lua for the other parameters and the results.

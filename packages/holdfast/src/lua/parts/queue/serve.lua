@@ -1,6 +1,6 @@
---! offers
---! overload
---! restart-grace
+--! queue/offers
+--! queue/overload
+--! queue/restart-grace
 
 -- Serves the queue of a semaphore or read-write lock: grants to waiters in FIFO order while their requests
 -- fit. As in hand-off.lua, the subscriber check and the write precede the message, and a new waiter need not

@@ -1,8 +1,8 @@
 -- Serves the queue of a semaphore on one node of a quorum. See slots.lua for slots, their fences and `node`.
---! slots
---! used-tokens
---! offers
---! overload
+--! quorum-semaphore/slots
+--! quorum-semaphore/used-tokens
+--! queue/offers
+--! queue/overload
 
 -- Returns the lowest of the `free` slots whose fences are below the stamp, or nil if there are too few.
 local function choose(node, free, permits, stamp)

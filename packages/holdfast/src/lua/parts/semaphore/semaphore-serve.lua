@@ -1,7 +1,7 @@
---! leave
---! take-permits
---! wake-on-cooldown
---! serve
+--! semaphore/leave
+--! semaphore/take-permits
+--! semaphore/wake-on-cooldown
+--! queue/serve
 
 -- Drops up to 500 expired leases, or about 2,000 slots. A lease is the member 'holderId permits' of
 -- leave.lua. Returns whether there may be more.

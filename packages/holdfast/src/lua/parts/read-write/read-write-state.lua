@@ -20,7 +20,7 @@
 --   '=H'   -1767225600000000    '#token'   0
 --
 -- The parameter `lock` is the table that `readWriteLock` in read-write-expiry.lua returns.
---! read-write-expiry
+--! read-write/read-write-expiry
 
 -- Returns the weight of a mode, or false for anything else.
 local function weightOf(mode)

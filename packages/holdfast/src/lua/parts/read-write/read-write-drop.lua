@@ -1,4 +1,4 @@
---! read-write-state
+--! read-write/read-write-state
 
 -- Drops up to 500 expired leases of a read-write lock, which are the members 'holderId mode' of
 -- read-write-state.lua. Returns whether there may be more.

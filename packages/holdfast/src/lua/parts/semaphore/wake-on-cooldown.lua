@@ -1,4 +1,4 @@
---! wake-waiters
+--! queue/wake-waiters
 
 -- Tells a semaphore's first waiters to poll if the next lease to expire is a cooldown, which has a 0 before
 -- its permits (leave.lua). It may expire sooner than they expect.

@@ -1,7 +1,7 @@
---! fence
---! offers
---! overload
---! restart-grace
+--! lock/fence
+--! queue/offers
+--! queue/overload
+--! queue/restart-grace
 
 -- Raises the fence, and returns the token of the next holder. For a quorum that is the stamp, the token that
 -- the caller proposes to all nodes; or nothing if there is no stamp above the fence.

@@ -1,7 +1,7 @@
 -- Upgrades and downgrades of a read-write lock's lease. See read-write-state.lua for the members, and
 -- read-write-expiry.lua for `lock`.
---! read-write-expiry
---! read-write-state
+--! read-write/read-write-expiry
+--! read-write/read-write-state
 
 -- Changes the mode of a held lease, keeping its expiry and its token.
 local function change(lock, holder, from, to, endsUs)

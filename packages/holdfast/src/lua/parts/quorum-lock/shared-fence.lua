@@ -8,7 +8,7 @@
 --
 -- `shared` is the key, or nil if the script may not touch it. Then, and if the key has a foreign value, the
 -- own fence stays for two days. `group` is the member, which the client computes.
---! fence
+--! lock/fence
 
 -- Returns the highest token that a lock of the group may have had, or 0.
 local function sharedToken(shared, group)

@@ -1,5 +1,5 @@
---! read-commands
---! expired-keys
+--! transaction/read-commands
+--! transaction/expired-keys
 
 -- Asks whether this user may run a command. Returns true and the answer, or false and an error. Valkey 9.1
 -- crashes if some commands are checked with fewer than three words, and the caller cannot know the arity of

@@ -1,4 +1,4 @@
---! overload-record
+--! queue/overload-record
 
 -- Records that a caller has given up, in the queue or during its work: see overload.lua. That only counts if
 -- it had about as much time as those at the front have waited. The second waiter stands for them, since the

@@ -1,4 +1,4 @@
---! read-write-expiry
+--! read-write/read-write-expiry
 
 -- Whether an upgrade waits. It would be the first entry, 'holderId leaseMs holderId:token/attempt …'.
 local function isUpgradeQueued(queue)

@@ -1,4 +1,4 @@
---! slots
+--! quorum-semaphore/slots
 
 -- Whether a slot on this node has this token, in its lease or as its fence: see slots.lua.
 --

@@ -1,6 +1,6 @@
---! read-commands
---! run-commands
---! append-results
+--! transaction/read-commands
+--! transaction/run-commands
+--! transaction/append-results
 
 -- Runs the reads of a transaction, which begin at `keys[key]` and `args[arg]`. Returns a list of `status`,
 -- their results, and two fields for each of their keys that has an expiry: its index among them, and the

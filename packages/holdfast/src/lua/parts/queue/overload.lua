@@ -3,7 +3,7 @@
 -- In an overloaded FIFO queue, the first waiter is always about to give up. Its grant crosses its request to
 -- leave, or it starts work that it cannot finish. The newest waiter has all of its time left. Callers are
 -- only compared with those of similar patience, so all others keep their order.
---! overload-record
+--! queue/overload-record
 
 -- Returns {entry, ticket} of the waiter whose turn it is, and the record to pass to countTurn, if any. A
 -- waiter that goes first moves to the front, so that it keeps its turn until its request fits.
