@@ -4,6 +4,7 @@
 -- ARGV[1] adopter        its 'holderId:token', or the holderId alone if it never received the token
 -- ARGV[2] previousValue  the lock's value before the adoption
 -- Returns 'released', 'lost' (another holder) or 'expired' (no holder)
+-- Bundle: lock. Sent: as text until cached.
 local lockKey = KEYS[1]
 local adopter, previousValue = ARGV[1], ARGV[2]
 

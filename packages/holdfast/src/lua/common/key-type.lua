@@ -2,6 +2,7 @@
 -- KEYS[1] mainKey  of any primitive
 -- Returns 'lock', 'semaphore', 'read-write lock', or the Redis type of a foreign key ('none' if it does not
 -- exist)
+-- Bundle: lock. Sent: by SHA.
 local mainKey = KEYS[1]
 
 -- Each primitive is recognised by something that it always stores: see parts/semaphore/leave.lua,

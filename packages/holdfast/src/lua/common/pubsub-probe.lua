@@ -4,6 +4,7 @@
 -- ARGV[1] channel     the channel that the process is subscribed to
 -- ARGV[2] isSharded   '1' in a Cluster; otherwise ''
 -- Returns 'heard' after publishing an empty message
+-- Bundle: lock. Sent: by SHA.
 local routingKey = KEYS[1]
 local channel, isSharded = ARGV[1], ARGV[2]
 

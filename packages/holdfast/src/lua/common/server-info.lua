@@ -2,6 +2,7 @@
 -- twemproxy closes the connection on a command without a key.
 -- ARGV[1] section  the section of INFO to read
 -- Returns {seconds, microseconds, INFO, CLUSTER INFO}; the last two are '' if the server refuses them
+-- Bundle: lock. Sent: by SHA.
 local section = ARGV[1]
 
 -- Runs a command, and returns '' if it fails.

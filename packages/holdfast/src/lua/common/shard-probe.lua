@@ -3,6 +3,7 @@
 -- KEYS[1…]       the keys to write
 -- ARGV[1] ttlMs  their expiry
 -- Returns the number of keys
+-- Bundle: lock. Sent: by SHA.
 local ttlMs = ARGV[1]
 
 for _, key in ipairs(KEYS) do redis.call('set', key, '', 'px', ttlMs) end

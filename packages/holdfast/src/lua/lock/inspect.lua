@@ -7,6 +7,7 @@
 -- ticket, …}, the result of parts/queue/overload-state.lua}; all strings. 'foreign' means another library. A
 -- holder is given without its secret: a holderId from character 27 on (docs/internals/protocol.md,
 -- "Formats").
+-- Bundle: lock. Sent: by SHA.
 local lockKey, fenceKey, queueKey, offersKey = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 
 -- Read the holder and its token or, for a free lock, the last token.

@@ -6,6 +6,7 @@
 -- Returns 'renewed', 'lost' (another holder) or 'expired' (no holder)
 -- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was
 -- set back.
+-- Bundle: lock. Sent: as text until cached.
 local lockKey = KEYS[1]
 local expected, ttlMs, shortens = ARGV[1], ARGV[2], ARGV[3]
 

@@ -5,6 +5,7 @@
 -- ARGV[1] group      the lock's member of the shared fence
 -- ARGV[2…]           the arguments of adopt.lua
 -- Returns the reply of adopt.lua
+-- Bundle: full. Sent: by SHA.
 local lockKey, fenceKey, sharedKey = KEYS[1], KEYS[2], KEYS[3]
 local group = ARGV[1]
 

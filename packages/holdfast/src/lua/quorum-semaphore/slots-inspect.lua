@@ -5,6 +5,7 @@
 -- Returns {nowUs, limit or '', queueLength, {slot, holder, token, endsUs, …}, {clientId, permits, ticket, …},
 -- the result of parts/queue/overload-state.lua}. A holder is given without its secret: a holderId from
 -- character 27 on (docs/internals/protocol.md, "Formats").
+-- Bundle: full. Sent: by SHA.
 local slotsKey, queueKey, offersKey = KEYS[1], KEYS[2], KEYS[3]
 
 --! now-us

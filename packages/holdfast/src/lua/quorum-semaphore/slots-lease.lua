@@ -2,6 +2,7 @@
 -- KEYS[1] slotsKey     the semaphore's hash: see parts/quorum-semaphore/slots.lua
 -- ARGV[1] wantedToken
 -- Returns holderId:token, or '' when it has no slot here
+-- Bundle: full. Sent: by SHA.
 local slotsKey = KEYS[1]
 local wantedToken = ARGV[1]
 

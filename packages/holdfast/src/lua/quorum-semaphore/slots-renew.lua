@@ -6,6 +6,7 @@
 -- Returns those slots, such as '3,7', or '' if there are none.
 -- A '+' at the end means that the lease lasts over a second longer than requested, e.g. because the clock was
 -- set back.
+-- Bundle: full. Sent: as text until cached.
 local slotsKey = KEYS[1]
 local leaseValue, ttlMs, shortens = ARGV[1], ARGV[2], ARGV[3]
 

@@ -5,6 +5,7 @@
 -- ARGV[2] ttlMs       the length of the lease, from now
 -- ARGV[3] slots       the lease's slots, such as '3,7'
 -- Returns 'topped up'
+-- Bundle: full. Sent: by SHA.
 local slotsKey = KEYS[1]
 local leaseValue, ttlMs, slots = ARGV[1], ARGV[2], ARGV[3]
 

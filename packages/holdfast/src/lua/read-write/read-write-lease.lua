@@ -2,6 +2,7 @@
 -- KEYS[1] leasesKey    the lock's sorted set: see parts/read-write/read-write-state.lua
 -- ARGV[1] wantedToken
 -- Returns {holderId, the lease's own token}, or {} when there is none; all strings
+-- Bundle: full. Sent: by SHA.
 local leasesKey = KEYS[1]
 local wantedToken = ARGV[1]
 

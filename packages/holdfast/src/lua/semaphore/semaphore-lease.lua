@@ -2,6 +2,7 @@
 -- KEYS[1] permitsKey   the semaphore's sorted set: see parts/semaphore/leave.lua
 -- ARGV[1] wantedToken
 -- Returns {holderId, permits}, or {} when there is none; all strings
+-- Bundle: full. Sent: by SHA.
 local permitsKey = KEYS[1]
 local wantedToken = ARGV[1]
 

@@ -8,6 +8,7 @@
 -- KEYS[2] resultKey     see parts/single-flight/store-result.lua
 -- KEYS[3] forgottenKey  the mark
 -- Returns 1, or 0 if there was nothing to forget
+-- Bundle: full. Sent: by SHA.
 local lockKey, resultKey, forgottenKey = KEYS[1], KEYS[2], KEYS[3]
 
 -- Find the runs: `holder` is the token of the one in progress, and `token` that of the stored result.

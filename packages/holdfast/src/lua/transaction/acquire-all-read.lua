@@ -6,6 +6,7 @@
 -- ARGV[3] lockKeyCount  how many of the keys belong to the locks: four for each
 -- ARGV[4…]              the reads: see parts/transaction/read-commands.lua
 -- Returns {the reply of acquire-all.lua}, after a grant with the results of parts/transaction/run-reads.lua
+-- Bundle: full. Sent: as text the first time.
 local holderId, ttlMs, lockKeyCount = ARGV[1], ARGV[2], ARGV[3]
 
 --! script lock/acquire-all

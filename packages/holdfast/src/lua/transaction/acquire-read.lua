@@ -4,6 +4,7 @@
 -- ARGV[1…]  the four arguments of acquire.lua, then the reads: see parts/transaction/read-commands.lua
 -- Returns a list that begins with the reply of acquire.lua. After a grant, the results of the reads and the
 -- expiries of their keys follow: see parts/transaction/run-reads.lua
+-- Bundle: lock. Sent: as text the first time.
 
 --! script lock/acquire
 local reply = acquire(KEYS, ARGV)

@@ -6,6 +6,7 @@
 -- says what else has that layout: every call with as many words ('fixed', or 'module' for a module's
 -- command), those with the same 'subcommand', or 'none'. The text is '' if the server does not tell. For
 -- example, the arguments 3, SET, x, 1 give 'fixed ka'
+-- Bundle: lock. Sent: by SHA.
 
 -- Returns a command's entry in COMMAND INFO, or false. Field 2 is its arity (negative for a minimum), 3 its
 -- flags, and 10 its subcommands.

@@ -14,6 +14,7 @@
 --   {'lost' or 'expired', the lock's number}, or the error of parts/transaction/admit-writes.lua; nothing has
 --   been
 --     written or released
+-- Bundle: lock. Sent: as text until cached.
 local leasesText, ownChannel = ARGV[1], ARGV[2]
 
 --! transaction/check-leases

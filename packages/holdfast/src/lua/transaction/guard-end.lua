@@ -2,6 +2,7 @@
 -- KEYS[1] guardKey  the record by which guard.lua recognises a duplicate call
 -- ARGV[1] lastCall  what this lease last stored there: 'holderId:token callNumber'
 -- Returns 1 if it has shortened the expiry, otherwise 0
+-- Bundle: lock. Sent: as text until cached.
 local guardKey = KEYS[1]
 local lastCall = ARGV[1]
 

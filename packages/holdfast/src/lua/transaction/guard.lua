@@ -13,6 +13,7 @@
 -- Returns {'done', 'ok' or 'error', reply, …} with one pair for each command; {'lost' or 'expired', the
 -- lock's number}; {'again'}; or the error of parts/transaction/admit-writes.lua. The reads of a transaction
 -- add fields: see parts/transaction/run-reads.lua
+-- Bundle: lock. Sent: by SHA.
 local leasesText, callNumber, callRole = ARGV[1], ARGV[2], ARGV[3]
 
 --! transaction/check-leases
