@@ -49,30 +49,40 @@ end
 --   'mute'    the user may not run PUBSUB or PUBLISH. The caller then frees or takes the lock
 local function handOff(lock, fence, queue, offers, now, self, stamp, own, first)
   for _ = 1, MAX_PER_CALL do
-    -- Pop the next waiter, as {entry, ticket}. If overload puts another one first, swap them.
+    -- Pop the next waiter. If overload puts another one first, swap them.
     first = first or redis.call('zpopmin', queue)
-    if not first[1] then return 'empty' end
+    local entry, ticket = first[1], first[2]
+    if not entry then return 'empty' end
     local chosen, record = nextInLine(queue, offers, first, now, nil, stamp)
     if chosen ~= first then
-      redis.call('zadd', queue, first[2], first[1])
-      redis.call('zrem', queue, chosen[1])
-      first = chosen
+      redis.call('zadd', queue, ticket, entry)
+      entry, ticket = chosen[1], chosen[2]
+      redis.call('zrem', queue, entry)
     end
     if record then countTurn(offers, record, now) end
 
     -- Parse its entry (docs/internals/protocol.md, "Formats").
-    local holder, leaseMs, kind, channel = string.match(first[1], '^(%S+) (%d+) ([psqr]) (.*)$')
+    local holder, leaseMs, kind, channel = string.match(entry, '^(%S+) (%d+) ([psqr]) (.*)$')
     if holder == self then return 'self' end
     local sharded, isQuorum = kind == 's' or kind == 'r', kind == 'q' or kind == 'r'
 
-    -- Decide what it gets. `reply` is {channel, number of subscribers}, or an error. `terms` is for a
-    -- subscribed waiter of another process, and `graceMs` is the short lease of one that may yet subscribe.
-    local reply = channel == own and { own, 1 } or redis.pcall('pubsub', sharded and 'shardnumsub' or 'numsub', channel)
-    local subscribed = reply[2] and reply[2] > 0
-    local terms = subscribed and channel ~= own and termsFor(offers, channel, first[2], leaseMs, now)
-    local graceMs = reply[2] == 0
-      and (joinedUnsubscribed(leaseMs) and now - first[2] < SUBSCRIBE_GRACE_US and SUBSCRIBE_GRACE_LEASE_MS
-        or not isQuorum and restartGraceMs(now - first[2], now))
+    -- Decide what it gets. `terms` is for a subscribed waiter of another process, and `graceMs` is the short
+    -- lease of one that may yet subscribe. `refusal` is the error of a pub/sub command.
+    local subscribed, terms, graceMs, refusal = channel == own, nil, nil, nil
+    if not subscribed then
+      local reply = redis.pcall('pubsub', sharded and 'shardnumsub' or 'numsub', channel)
+      local subscribers = reply[2]
+      if not subscribers then
+        refusal = reply.err
+      elseif subscribers > 0 then
+        subscribed, terms = true, termsFor(offers, channel, ticket, leaseMs, now)
+      elseif joinedUnsubscribed(leaseMs) and now - ticket < SUBSCRIBE_GRACE_US then
+        graceMs = SUBSCRIBE_GRACE_LEASE_MS
+      elseif not isQuorum then
+        graceMs = restartGraceMs(now - ticket, now)
+      end
+    end
+
     if terms == 'skip' then
       -- Its process has left an offer unanswered. Tell it to poll, so that it rejoins if it is alive.
       redis.pcall(sharded and 'spublish' or 'publish', channel, holder .. ' ask')
@@ -84,18 +94,23 @@ local function handOff(lock, fence, queue, offers, now, self, stamp, own, first)
       -- The lock is written first, so that a script that the server refuses half-way has not told anybody
       -- that it holds the lock.
       redis.call('set', lock, holder .. ':' .. (token or '0'), 'px', leaseMs)
-      local message = token and table.concat({ holder, token, now, terms == 'offer' and '0' or leaseMs }, ' ')
-        or holder .. ' ask'
-      if channel == own then return 'given', message end
       if not subscribed then return 'given' end
-      reply = redis.pcall(sharded and 'spublish' or 'publish', channel, message)
-      if type(reply) == 'number' then return 'given' end
+      local message
+      if token then
+        message = table.concat({ holder, token, now, terms == 'offer' and '0' or leaseMs }, ' ')
+      else
+        message = holder .. ' ask'
+      end
+      if channel == own then return 'given', message end
+      local sent = redis.pcall(sharded and 'spublish' or 'publish', channel, message)
+      if type(sent) == 'number' then return 'given' end
+      refusal = sent.err
     end
 
     -- If pub/sub was refused, put the waiter back. Otherwise it is dead or skipped, and stays out of the
     -- queue.
-    if reply.err then
-      redis.call('zadd', queue, first[2], first[1])
+    if refusal then
+      redis.call('zadd', queue, ticket, entry)
       return 'mute'
     end
     first = nil

@@ -26,40 +26,44 @@
 local function serve(assess, grant, hasRoom, queue, offers, nowUs, self, own)
   local given, slotCount = 0, 0
   for _ = 1, MAX_PER_CALL do
-    -- Find the next waiter, as {entry, ticket}, and parse its entry (docs/internals/protocol.md, "Formats").
+    -- Find the next waiter, and parse its entry (docs/internals/protocol.md, "Formats").
     local first = redis.call('zrange', queue, '0', '0', 'withscores')
     if not first[1] then return 'empty', given end
-    local record
-    first, record = nextInLine(queue, offers, first, nowUs, hasRoom)
-    local holder, requestedMs, wants, kind, channel = string.match(first[1], '^(%S+) (%d+) (.-) ([ps]) (.*)$')
+    local waiter, record = nextInLine(queue, offers, first, nowUs, hasRoom)
+    local entry, ticket = waiter[1], waiter[2]
+    local holder, requestedMs, wants, kind, channel = string.match(entry, '^(%S+) (%d+) (.-) ([ps]) (.*)$')
     local leaseMs = requestedMs
-    local grantable, waitedUs, mayOffer = assess(wants, nowUs - first[2])
+    local grantable, waitedUs, mayOffer = assess(wants, nowUs - ticket)
 
-    -- Check that it is alive. `subscribers` is {channel, count}, or false for the caller and its own channel,
-    -- which need no check. `graceMs` is the short lease of a waiter that may yet subscribe.
+    -- Check that it is alive, unless it is the caller or on the caller's channel. `graceMs` is the short lease
+    -- of a waiter that may yet subscribe.
     local isOwn = own and channel == own.channel
-    local subscribers = holder ~= self and not isOwn
-      and redis.pcall('pubsub', kind == 's' and 'shardnumsub' or 'numsub', channel)
-    if subscribers and subscribers.err then return 'mute', given end
-    local graceMs = subscribers and subscribers[2] == 0
-      and (joinedUnsubscribed(leaseMs) and waitedUs < SUBSCRIBE_GRACE_US and SUBSCRIBE_GRACE_LEASE_MS
-        or restartGraceMs(waitedUs, nowUs))
-    local subscribed = not subscribers or subscribers[2] > 0 or graceMs
+    local isAlive, terms, graceMs = true, nil, nil
+    if holder ~= self and not isOwn then
+      local reply = redis.pcall('pubsub', kind == 's' and 'shardnumsub' or 'numsub', channel)
+      if reply.err then return 'mute', given end
+      if reply[2] > 0 then
+        if mayOffer then terms = termsFor(offers, channel, ticket, leaseMs, nowUs) end
+      elseif joinedUnsubscribed(leaseMs) and waitedUs < SUBSCRIBE_GRACE_US then
+        graceMs = SUBSCRIBE_GRACE_LEASE_MS
+      else
+        graceMs = restartGraceMs(waitedUs, nowUs)
+        isAlive = graceMs ~= nil
+      end
+    end
     if graceMs then leaseMs = math.min(tonumber(leaseMs), graceMs) end
-    local terms = subscribers and subscribers[2] > 0 and mayOffer
-      and termsFor(offers, channel, first[2], leaseMs, nowUs)
     if terms == 'skip' then grantable = nil end
 
     -- A live waiter that does not fit yet blocks the queue. Any other leaves it.
-    if subscribed and grantable == false then return 'full', given end
-    redis.call('zrem', queue, first[1])
+    if isAlive and grantable == false then return 'full', given end
+    redis.call('zrem', queue, entry)
     if record and given == 0 then countTurn(offers, record, nowUs) end
     if holder == self then return 'self', given end
 
     -- Write the grant. A live waiter that is skipped or can never fit is told to poll instead.
     local message = holder .. ' ask'
     local token, undo, slots
-    if subscribed and grantable then
+    if isAlive and grantable then
       if terms == 'offer' then leaseMs = offer(offers, channel, leaseMs, nowUs) end
       token, leaseMs, undo, slots = grant(holder, wants, leaseMs, requestedMs)
       message = string.format('%s %s %.0f %s', holder, token, nowUs, terms == 'offer' and '0' or leaseMs)
@@ -67,13 +71,15 @@ local function serve(assess, grant, hasRoom, queue, offers, nowUs, self, own)
     end
 
     -- Notify it. If the message is refused, undo the grant, and put the waiter back.
-    if isOwn then own[#own + 1] = message end
-    local sent = isOwn or graceMs or not subscribed
-      or redis.pcall(kind == 's' and 'spublish' or 'publish', channel, message)
-    if type(sent) == 'table' then
-      if undo then undo() end
-      redis.call('zadd', queue, first[2], first[1])
-      return 'mute', given
+    if isOwn then
+      own[#own + 1] = message
+    elseif isAlive and not graceMs then
+      local sent = redis.pcall(kind == 's' and 'spublish' or 'publish', channel, message)
+      if type(sent) == 'table' then
+        if undo then undo() end
+        redis.call('zadd', queue, ticket, entry)
+        return 'mute', given
+      end
     end
     if token then given = given + 1 end
     if slots then slotCount = slotCount + #slots end
