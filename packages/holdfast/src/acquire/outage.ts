@@ -2,7 +2,7 @@
  * Since when the requests for one name have gone unanswered. Its callers share this, because only the first
  * of them polls.
  */
-import { isAcrossShards } from '../failure.ts';
+import { isAcrossShards } from '../failure/classify.ts';
 import { MAX_WAIT_MS } from '../options/values.ts';
 import type { Clock } from '../util/clock.ts';
 import { afterPendingIo } from '../util/deadline.ts';

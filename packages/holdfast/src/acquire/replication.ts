@@ -4,7 +4,7 @@
  * of a Cluster, the client has to reach the other nodes.
  */
 
-import { notReplicated } from '../failure.ts';
+import { notReplicated } from '../failure/classify.ts';
 import type { Granted } from '../protocol/grant.ts';
 import { validUntil } from '../protocol/validity.ts';
 import type { Session } from '../session/session.ts';

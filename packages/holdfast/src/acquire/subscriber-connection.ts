@@ -6,7 +6,7 @@
  */
 
 import { PollingOnlyError, type Subscriber } from '../clients/client.ts';
-import { isTransient } from '../failure.ts';
+import { isTransient } from '../failure/classify.ts';
 import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { inRootContext } from '../util/background.ts';

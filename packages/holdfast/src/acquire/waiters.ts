@@ -4,7 +4,7 @@
  * the server as well (`Poller`).
  */
 
-import { isPermissionMissing } from '../failure.ts';
+import { isPermissionMissing } from '../failure/classify.ts';
 import { undo } from '../lease/undo.ts';
 import { leaseValue } from '../protocol/holder-id.ts';
 import { type GrantMessage, type Message, parseMessage } from '../protocol/wire-format.ts';

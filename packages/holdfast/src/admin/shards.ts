@@ -6,7 +6,7 @@ import { fromIoredis, type IoredisLike } from '../clients/ioredis/ioredis.ts';
 import { fromNodeRedis, type NodeRedisLike } from '../clients/node-redis/node-redis.ts';
 import { recogniseClient } from '../clients/recognise.ts';
 import { GivenUpError } from '../errors.ts';
-import { classify } from '../failure.ts';
+import { classify } from '../failure/classify.ts';
 import { keySlot, tagOfSlot } from '../protocol/hash-slot.ts';
 
 export interface Primary extends Pick<Client, 'send'> {

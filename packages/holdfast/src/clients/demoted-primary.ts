@@ -3,7 +3,7 @@
  * planned failover, the demoted primary then runs a script instead of redirecting it, and refuses its first
  * write. Without a MOVED reply, the client keeps sending scripts there.
  */
-import { classify } from '../failure.ts';
+import { classify } from '../failure/classify.ts';
 import type { Client, Command } from './client.ts';
 
 /** Shorter than GLIDE's default `requestTimeout`, so that the attempt after it finds the new primary. */

@@ -1,4 +1,4 @@
-import { classify, isServerFull } from '../failure.ts';
+import { classify, isServerFull } from '../failure/classify.ts';
 
 /**
  * A subscriber connection that is discarded when it breaks. The client library never reconnects it, resends

@@ -5,7 +5,7 @@
  * the writes that were abandoned (`revisable.ts`).
  */
 import { type EventEmitter, errorMonitor } from 'node:events';
-import { classify } from '../failure.ts';
+import { classify } from '../failure/classify.ts';
 import type { Command } from './client.ts';
 import type { Emitter } from './drops.ts';
 import { sendRevised } from './revisable.ts';

@@ -3,7 +3,7 @@
  * commands learn nothing, so a call would only see its own timeout.
  */
 import { errorMonitor } from 'node:events';
-import { RESET_AFTER_HANDSHAKE, tlsFailure } from '../failure.ts';
+import { RESET_AFTER_HANDSHAKE, tlsFailure } from '../failure/tls.ts';
 import type { Emitter } from './drops.ts';
 
 type SocketError = Error & { readonly code?: string };

@@ -5,7 +5,7 @@ import type { Context } from '../acquire/context.ts';
 import { explainShortWait, isUnanswered } from '../acquire/failed-attempt.ts';
 import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
 import { AcquireTimeoutError, ClosedError, DeadlockError } from '../errors.ts';
-import { isRecoverable } from '../failure.ts';
+import { isRecoverable } from '../failure/classify.ts';
 import type { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { Start } from '../lease/start.ts';

@@ -7,7 +7,7 @@ import { acquire, noLease, type Obtain, obtainGrant, prepare } from '../acquire/
 import type { Context } from '../acquire/context.ts';
 import type { Request } from '../acquire/request.ts';
 import { ConnectionError, GivenUpError, ServerRefusedError } from '../errors.ts';
-import { isTransient } from '../failure.ts';
+import { isTransient } from '../failure/classify.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import type { LeaseSettings } from '../options/settings.ts';

@@ -1,7 +1,7 @@
 /** One run of a `singleFlight` function, and the publication of its outcome to the other processes. */
 
 import { ServerRefusedError } from '../errors.ts';
-import { isRecoverable } from '../failure.ts';
+import { isRecoverable } from '../failure/classify.ts';
 import { Lease } from '../lease/lease.ts';
 import { runAndRelease } from '../lease/use.ts';
 import type { LeaseSettings } from '../options/settings.ts';

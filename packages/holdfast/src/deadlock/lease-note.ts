@@ -1,4 +1,4 @@
-import { isPermissionMissing } from '../failure.ts';
+import { isPermissionMissing } from '../failure/classify.ts';
 import type { Hold } from '../lease/hold.ts';
 import type { Session } from '../session/session.ts';
 import { backgroundTimeout } from '../util/background.ts';

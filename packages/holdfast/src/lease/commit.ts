@@ -3,7 +3,7 @@
  * through its ordinary release, and takes its reply from that script.
  */
 import { ConnectionError, GuardedWriteError } from '../errors.ts';
-import { isTransient } from '../failure.ts';
+import { isTransient } from '../failure/classify.ts';
 import { type Guarded, repliesOf } from '../protocol/guard.ts';
 import { abandonOnRejection } from '../store/abandon.ts';
 import {

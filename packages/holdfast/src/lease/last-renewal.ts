@@ -3,7 +3,7 @@
  * it, so it is retried while the lease lasts, a shutdown waits for it, and a failure becomes a warning.
  */
 
-import { isRecoverable } from '../failure.ts';
+import { isRecoverable } from '../failure/classify.ts';
 import type { RenewReply } from '../protocol/grant.ts';
 import type { Work } from '../session/locked-work.ts';
 import type { Endable, Session } from '../session/session.ts';

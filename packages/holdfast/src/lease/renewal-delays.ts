@@ -1,6 +1,6 @@
 /** What has kept a lease from being renewed since the server last confirmed it, for its `LeaseLostError`. */
 import { ConnectionError } from '../errors.ts';
-import { isSlotMoving } from '../failure.ts';
+import { isSlotMoving } from '../failure/classify.ts';
 
 export class RenewalDelays {
   /** How late the lease's timers were. A block may have begun before a timer was due. */

@@ -4,7 +4,7 @@
  * itself. The timer does not keep the process alive.
  */
 
-import { isRecoverable } from '../failure.ts';
+import { isRecoverable } from '../failure/classify.ts';
 import type { ReleaseOutcome } from '../protocol/grant.ts';
 import { isGone } from '../protocol/grant.ts';
 import type { Endable, Session } from '../session/session.ts';

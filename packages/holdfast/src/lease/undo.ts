@@ -1,5 +1,5 @@
 /** Rolls back an abandoned acquire: its place in the queue, a lease, or both. */
-import { isRecoverable } from '../failure.ts';
+import { isRecoverable } from '../failure/classify.ts';
 import type { QueueEntry } from '../protocol/grant.ts';
 import type { Session } from '../session/session.ts';
 import type { CallLimits, ReleaseOptions, Target } from '../store/target.ts';

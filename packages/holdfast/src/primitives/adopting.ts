@@ -5,7 +5,7 @@
  */
 import { Replacing } from '../acquire/take-over.ts';
 import { GivenUpError } from '../errors.ts';
-import { isRecoverable } from '../failure.ts';
+import { isRecoverable } from '../failure/classify.ts';
 import { StuckRelease } from '../lease/stuck-release.ts';
 import type { Session } from '../session/session.ts';
 import type {

@@ -2,7 +2,7 @@
 import { acquire, noLease, prepare } from '../acquire/acquire.ts';
 import type { Context } from '../acquire/context.ts';
 import { WrongTypeError } from '../errors.ts';
-import { isAcrossShards } from '../failure.ts';
+import { isAcrossShards } from '../failure/classify.ts';
 import { Hold } from '../lease/hold.ts';
 import { Lease } from '../lease/lease.ts';
 import { withLeaseOptions } from '../options/settings.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { recogniseClient } from '../../src/clients/recognise.ts';
-import { classify } from '../../src/failure.ts';
+import { classify } from '../../src/failure/classify.ts';
 import { type ClientName, clients } from '../suites/clients.ts';
 import { sharedServer } from '../suites/shared-server.ts';
 

@@ -11,7 +11,7 @@ import {
   startServer,
 } from '../../../testkit/src/index.ts';
 import { isKeyDenied } from '../../src/admin/keyspace.ts';
-import { classify, isServerFull } from '../../src/failure.ts';
+import { classify, isServerFull } from '../../src/failure/classify.ts';
 import type { Holdfast } from '../../src/index.ts';
 import { ioredis, KINDS, open } from '../behaviour/support/instance.ts';
 import { PATIENT } from '../suites/timeouts.ts';

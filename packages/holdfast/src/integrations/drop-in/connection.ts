@@ -6,7 +6,8 @@ import type { Client, Command } from '../../clients/client.ts';
 import { bypassingQueue } from '../../clients/offline-queue.ts';
 import { recogniseClient } from '../../clients/recognise.ts';
 import { ClosedError, ConnectionError, ServerRefusedError, type Subject } from '../../errors.ts';
-import { classify, failureError } from '../../failure.ts';
+import { classify } from '../../failure/classify.ts';
+import { failureError } from '../../failure/explain.ts';
 import { crypto } from '../../util/crypto.ts';
 
 /** A shorter silence is ordinary latency. */

@@ -3,7 +3,7 @@
  * as long as its client does.
  */
 import { AcquireTimeoutError, HoldfastError, LeaseLostError, QuorumError } from '../../errors.ts';
-import { isTransient } from '../../failure.ts';
+import { isTransient } from '../../failure/classify.ts';
 import type { Internals } from '../../holdfast-locks.ts';
 import { Lease } from '../../lease/lease.ts';
 import { checkLockOptions } from '../../options/checks.ts';

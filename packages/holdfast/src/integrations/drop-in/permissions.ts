@@ -3,7 +3,8 @@
  * leases. A service that refuses TIME in scripts has the same effect.
  */
 import type { Subject } from '../../errors.ts';
-import { failureError, isPermissionMissing, isTimeRefused, permissionError } from '../../failure.ts';
+import { isPermissionMissing, isTimeRefused, permissionError } from '../../failure/classify.ts';
+import { failureError } from '../../failure/explain.ts';
 import { type Handle, Refused, Unavailable } from './handle.ts';
 import type { Servers } from './servers.ts';
 

@@ -7,7 +7,7 @@
  */
 
 import { ConnectionError, GivenUpError, type Subject } from '../../errors.ts';
-import { failureError } from '../../failure.ts';
+import { failureError } from '../../failure/explain.ts';
 import type { Clock } from '../../util/clock.ts';
 import { afterPendingIo, DeadlineError } from '../../util/deadline.ts';
 import type { Timed } from '../../util/lazy-timeout.ts';

@@ -3,7 +3,7 @@
  * timer: each further failure checks how long that has lasted.
  */
 import { ConnectionError, GivenUpError } from '../../errors.ts';
-import { failureError } from '../../failure.ts';
+import { failureError } from '../../failure/explain.ts';
 import type { Clock } from '../../util/clock.ts';
 
 const WARN_AFTER_MS = 10_000;

@@ -1,7 +1,7 @@
 /** The nodes of one instance, which are queried in parallel until a majority has decided. */
 
 import { NO_REPLY, QuorumError, type Subject, WrongTypeError } from '../../errors.ts';
-import { isTransient } from '../../failure.ts';
+import { isTransient } from '../../failure/classify.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 import { backoffBefore } from '../../util/backoff.ts';
 import type { Clock } from '../../util/clock.ts';

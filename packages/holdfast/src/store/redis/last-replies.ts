@@ -1,6 +1,6 @@
 /** Records the `LastReply` of each node. A late reply counts too: a saturated server is not a silent one. */
 import type { Client } from '../../clients/client.ts';
-import { classify, isSlotMoving } from '../../failure.ts';
+import { classify, isSlotMoving } from '../../failure/classify.ts';
 import type { Script } from '../../lua/script.ts';
 import { keySlot } from '../../protocol/hash-slot.ts';
 import { setBounded } from '../../util/bounded-map.ts';

@@ -8,7 +8,7 @@
  * reconnect.
  */
 import type { Client } from '../../clients/client.ts';
-import { classify } from '../../failure.ts';
+import { classify } from '../../failure/classify.ts';
 import { scripts } from '../../lua/generated.ts';
 import type { Clock } from '../../util/clock.ts';
 import { CALLS_SHARE_WORK } from '../../util/runtime.ts';

@@ -4,7 +4,7 @@
  * checks slots and a narrow ACL rule all refuse a script that names it, before the script runs.
  */
 import { GivenUpError, ServerRefusedError, type Subject } from '../../errors.ts';
-import { isPermissionMissing, isRecoverable } from '../../failure.ts';
+import { isPermissionMissing, isRecoverable } from '../../failure/classify.ts';
 import { crc16 } from '../../protocol/hash-slot.ts';
 import type { CallLimits } from '../target.ts';
 

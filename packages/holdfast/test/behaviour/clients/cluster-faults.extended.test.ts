@@ -12,7 +12,7 @@ import {
 } from '../../../../testkit/src/index.ts';
 import { SlotMigration } from '../../../../testkit/src/slot-migration.ts';
 import { recogniseClient } from '../../../src/clients/index.ts';
-import { isSlotMoving } from '../../../src/failure.ts';
+import { isSlotMoving } from '../../../src/failure/classify.ts';
 import { Connection, clientErrorOf } from '../../../src/integrations/drop-in/connection.ts';
 import { clusters } from '../../suites/clients.ts';
 import {
