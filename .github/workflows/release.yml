@@ -22,7 +22,7 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm run build
-      - run: node scripts/publish-manifest.mjs "$GITHUB_REF_NAME"
+      - run: node scripts/release/publish-manifest.mjs "$GITHUB_REF_NAME"
       - run: npm pack --ignore-scripts . ./packages/review
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:

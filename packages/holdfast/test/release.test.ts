@@ -35,23 +35,27 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
   tags: ['extended'],
 }, () => {
   run('git', 'clone', '--quiet', ROOT, '.');
-  expect(() => run('node', 'scripts/release.mjs', '1.x')).toThrow(/expected a version such as 1\.2\.3/);
+  expect(() => run('node', 'scripts/release/release.mjs', '1.x')).toThrow(
+    /expected a version such as 1\.2\.3/,
+  );
   const changelog = join(copy, 'CHANGELOG.md');
   writeFileSync(changelog, '# Changelog\n\n## Unreleased\n\n- Something.\n\n## 1.0.0\n');
   run('git', 'commit', '--quiet', '--all', '--message', 'Something new');
-  run('node', 'scripts/release.mjs', '9.8.7', '--no-check');
+  run('node', 'scripts/release/release.mjs', '9.8.7', '--no-check');
   expect(run('git', 'describe')).toBe('v9.8.7\n');
   expect(run('git', 'status', '--porcelain')).toBe('');
   expect(readFileSync(changelog, 'utf8')).toBe('# Changelog\n\n## 9.8.7\n\n- Something.\n\n## 1.0.0\n');
-  expect(() => run('node', 'scripts/release.mjs', '9.8.8', '--no-check')).toThrow(
+  expect(() => run('node', 'scripts/release/release.mjs', '9.8.8', '--no-check')).toThrow(
     /nothing under "Unreleased"/,
   );
 
-  expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.7')).toThrow(/git remote set-url origin/);
+  expect(() => run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.7')).toThrow(
+    /git remote set-url origin/,
+  );
   expect(run('git', 'status', '--porcelain')).toBe('');
   for (const remote of REMOTES) {
     run('git', 'remote', 'set-url', 'origin', remote);
-    run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
+    run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.7');
     expect(JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')), remote).toMatchObject({
       repository: { type: 'git', url: 'git+https://github.com/owner/name.js.git' },
       bugs: { url: 'https://github.com/owner/name.js/issues' },
@@ -60,8 +64,8 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
     run('git', 'checkout', '--quiet', '.');
   }
 
-  expect(() => run('node', 'scripts/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not match/);
-  run('node', 'scripts/publish-manifest.mjs', 'v9.8.7');
+  expect(() => run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not match/);
+  run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.7');
   const manifest = JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')) as Record<string, unknown>;
   expect(manifest).toMatchObject({ name: 'holdfast', version: '9.8.7', type: 'module', license: 'MIT' });
   for (const key of ['private', 'scripts', 'workspaces', 'dependencies', 'devDependencies'])

@@ -10,5 +10,5 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
 export const PROGRAM: string = at('main.js');
 export const DRAWINGS: string = at('../drawings.json');
 
-/** A WebAssembly module, compressed with Brotli by `scripts/grammars.mjs`. */
+/** A WebAssembly module, compressed with Brotli by `scripts/build/grammars.mjs`. */
 export const grammarFile = (language: Language): string => at(`../grammars/${language}.wasm.br`);

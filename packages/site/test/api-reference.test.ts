@@ -52,13 +52,13 @@ function repository() {
   mkdirSync(join(root, 'packages/holdfast/dist'), { recursive: true });
   cpSync(join(ROOT, 'scripts'), join(root, 'scripts'), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'));
-  writeFileSync(join(root, 'scripts/entries.mjs'), "export const ENTRIES = { '.': 'index' };");
-  writeFileSync(join(root, 'scripts/api-reference/contents.mjs'), CONTENTS);
+  writeFileSync(join(root, 'scripts/build/entries.mjs'), "export const ENTRIES = { '.': 'index' };");
+  writeFileSync(join(root, 'scripts/generate/api-reference/contents.mjs'), CONTENTS);
   return {
     page: () => readFileSync(join(root, 'docs/api/a.md'), 'utf8'),
     generate(declarations: string, ...args: string[]) {
       writeFileSync(join(root, 'packages/holdfast/dist/index.d.ts'), declarations);
-      execFileSync(process.execPath, [join(root, 'scripts/generate-reference.mjs'), ...args], {
+      execFileSync(process.execPath, [join(root, 'scripts/generate/generate-reference.mjs'), ...args], {
         stdio: 'pipe',
       });
     },

@@ -12,7 +12,7 @@ test('the API report omits comments and internals, and detects a change to a typ
   mkdirSync(dist, { recursive: true });
   cpSync(join(ROOT, 'scripts'), join(root, 'scripts'), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'));
-  writeFileSync(join(root, 'scripts/entries.mjs'), "export const ENTRIES = { '.': 'index' };");
+  writeFileSync(join(root, 'scripts/build/entries.mjs'), "export const ENTRIES = { '.': 'index' };");
   writeFileSync(join(dist, 'mode.d.ts'), "export type Mode = 'read';");
   writeFileSync(
     join(dist, 'index.d.ts'),
@@ -26,7 +26,9 @@ export declare class Lock {
 }`,
   );
   const generate = (...args: string[]) =>
-    execFileSync(process.execPath, [join(root, 'scripts/generate-api.mjs'), ...args], { stdio: 'pipe' });
+    execFileSync(process.execPath, [join(root, 'scripts/generate/generate-api.mjs'), ...args], {
+      stdio: 'pipe',
+    });
 
   generate();
   const blocks = readFileSync(join(root, 'packages/holdfast/API.md'), 'utf8').match(/(?<=```ts\n)[^`]*/g);

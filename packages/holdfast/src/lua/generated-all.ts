@@ -1,4 +1,4 @@
-// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.
+// Made by scripts/generate/generate-lua.mjs from the .lua files in this folder. Do not edit.
 
 import { nowTextPart, fencePart, offersPart, overloadRecordPart, overloadPart, restartGracePart, handOffPart, readCommandsPart, runCommandsPart, appendResultsPart, runReadsPart, nowUsPart, markAlivePart, joinPart, overloadStatePart, gaveUpPart, placeholderIdPart, wakeWaitersPart, markQueuedPart, sharedFencePart, adoptScript, REDIS_6_PRELUDE, scripts as ofLocks } from './generated.ts';
 import { Script } from './script.ts';

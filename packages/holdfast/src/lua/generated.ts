@@ -1,4 +1,4 @@
-// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.
+// Made by scripts/generate/generate-lua.mjs from the .lua files in this folder. Do not edit.
 
 import { Script } from './script.ts';
 

@@ -10,7 +10,7 @@ import { type Bug, bugsOf, fixesOf } from './bugs.ts';
 import { caveatSections } from './inventory.ts';
 import { summary } from './summary.ts';
 
-/** Made by `scripts/drawings.mjs`. */
+/** Made by `scripts/generate/drawings.mjs`. */
 interface Drawings {
   readonly server: string;
   readonly style: string;

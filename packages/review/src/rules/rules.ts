@@ -3,7 +3,7 @@
  *
  * 1. Mark its findings in faulty code in `test/forms`, beside similar code that is correct.
  * 2. Append its name to `fault.ts`, write its file in `faults/` (`no-expiry.ts` is a short one), and list it here.
- * 3. Give it a scenario in the lab, and run `scripts/drawings.mjs`.
+ * 3. Give it a scenario in the lab, and run `scripts/generate/drawings.mjs`.
  * 4. Add it to the table in `docs/tools/review.md`.
  */
 import type { Fault } from './fault.ts';

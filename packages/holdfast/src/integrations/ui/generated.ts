@@ -1,4 +1,4 @@
-// Made by scripts/generate-page.mjs from packages/holdfast/page. Do not edit.
+// Made by scripts/generate/generate-page.mjs from packages/holdfast/page. Do not edit.
 
 export const PAGE = {
   html: "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<meta name=\"color-scheme\" content=\"light dark\">\n<meta name=\"holdfast\" content=\"SETTINGS\">\n<title>Holdfast</title>\n<link rel=\"icon\" href=\"data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 32 32'%3E%3Crect width='32' height='32' rx='8' fill='%230f766e'/%3E%3Cpath d='M11 15v-3a5 5 0 0 1 10 0v3' fill='none' stroke='%23fff' stroke-width='2.6'/%3E%3Crect x='8' y='14.5' width='16' height='11' rx='2.6' fill='%23fff'/%3E%3C/svg%3E\">\n<style>STYLE</style>\n</head>\n<body>\n<noscript>The dashboard requires JavaScript.</noscript>\n<script>SCRIPT</script>\n</body>\n</html>",

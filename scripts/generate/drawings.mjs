@@ -1,20 +1,20 @@
 // Writes packages/review/drawings.json: for each bug, a diagram of the shortest failing interleaving that the
 // lab finds on a real server. Run it after a change to the lab's steps or drawings: npm run build && node
-// scripts/drawings.mjs
+// scripts/generate/drawings.mjs
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { runToEnd } from '../examples/common/dist/index.js';
-import { ownServer } from '../packages/lab/dist/cli/server.js';
-import { explore } from '../packages/lab/dist/explore/explore.js';
-import { diagram } from '../packages/lab/dist/report/diagram.js';
-import { diagramLegend } from '../packages/lab/dist/report/diagram-legend.js';
-import { scenarioReport } from '../packages/lab/dist/report/report.js';
-import { rowsOf } from '../packages/lab/dist/report/sequence.js';
-import { STYLE } from '../packages/lab/dist/report/style.js';
-import { steps } from '../packages/lab/dist/steps/index.js';
-import { RULES } from '../packages/review/dist/rules/rules.js';
+import { runToEnd } from '../../examples/common/dist/index.js';
+import { ownServer } from '../../packages/lab/dist/cli/server.js';
+import { explore } from '../../packages/lab/dist/explore/explore.js';
+import { diagram } from '../../packages/lab/dist/report/diagram.js';
+import { diagramLegend } from '../../packages/lab/dist/report/diagram-legend.js';
+import { scenarioReport } from '../../packages/lab/dist/report/report.js';
+import { rowsOf } from '../../packages/lab/dist/report/sequence.js';
+import { STYLE } from '../../packages/lab/dist/report/style.js';
+import { steps } from '../../packages/lab/dist/steps/index.js';
+import { RULES } from '../../packages/review/dist/rules/rules.js';
 
-const FILE = fileURLToPath(new URL('../packages/review/drawings.json', import.meta.url));
+const FILE = fileURLToPath(new URL('../../packages/review/drawings.json', import.meta.url));
 
 await runToEnd(async (cleanup) => {
   const { label, connections } = await ownServer(cleanup);

@@ -2,12 +2,12 @@
 // The variants are interleaved, so that background load affects them equally.
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { startServer } from '../packages/testkit/dist/index.js';
+import { startServer } from '../../packages/testkit/dist/index.js';
 
 const ROUNDS = Number(process.argv[2] ?? 40);
-const program = fileURLToPath(new URL('../packages/cli/bin/holdfast.js', import.meta.url));
+const program = fileURLToPath(new URL('../../packages/cli/bin/holdfast.js', import.meta.url));
 /** The unbundled CLI. */
-const modules = fileURLToPath(new URL('../packages/cli/dist/main.js', import.meta.url));
+const modules = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
 const server = await startServer();
 const env = { ...process.env, REDIS_URL: server.url };
 

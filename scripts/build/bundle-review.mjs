@@ -10,7 +10,7 @@ import { bundledLicences } from './licences.mjs';
 import { syncFolder } from './sync-folder.mjs';
 import { filesIn, isUpToDate, markUpToDate } from './up-to-date.mjs';
 
-const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+const at = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const require = createRequire(at('packages/review/package.json'));
 /** web-tree-sitter loads this file from the folder of its own module. */
 const RUNTIME = 'web-tree-sitter.wasm';
@@ -22,7 +22,7 @@ async function writeBundle() {
   const inputs = [
     ...filesIn(at('packages/review/src'), '.ts'),
     ...['package-lock.json', 'tsconfig.base.json'].map(at),
-    ...['bundle-review', 'in-ascii', 'licences'].map((name) => at(`scripts/${name}.mjs`)),
+    ...['bundle-review', 'in-ascii', 'licences'].map((name) => at(`scripts/build/${name}.mjs`)),
     runtime,
   ];
   if (isUpToDate(outputs, inputs)) return;

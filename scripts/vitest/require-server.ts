@@ -1,5 +1,5 @@
 /** Global setup: finds or downloads a server, or fails once with the reason. */
-import { tryFindServer } from '../packages/testkit/src/index.ts';
+import { tryFindServer } from '../../packages/testkit/src/index.ts';
 
 export default async function requireServer(): Promise<void> {
   const found = await tryFindServer();

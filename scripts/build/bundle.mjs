@@ -9,7 +9,7 @@ import { bundleName, CLI_ENTRY, ENTRIES } from './entries.mjs';
 import { inAscii } from './in-ascii.mjs';
 import { syncFolder } from './sync-folder.mjs';
 
-const root = fileURLToPath(new URL('../packages/holdfast/', import.meta.url));
+const root = fileURLToPath(new URL('../../packages/holdfast/', import.meta.url));
 const entries = Object.fromEntries(
   Object.entries(ENTRIES).map(([entry, module]) => [bundleName(entry), `${root}dist/${module}.js`]),
 );

@@ -13,7 +13,7 @@ const { values, positionals } = parseArgs({
   options: { check: { type: 'boolean' } },
   allowPositionals: true,
 });
-const folder = positionals[0] ?? fileURLToPath(new URL('../packages/holdfast/src/lua/', import.meta.url));
+const folder = positionals[0] ?? fileURLToPath(new URL('../../packages/holdfast/src/lua/', import.meta.url));
 
 /** `full` scripts are in generated-all.ts alone, so that `holdfast/lock` does not load them. */
 const BUNDLES = ['lock', 'full'];
@@ -202,7 +202,8 @@ function adminEntryOf(file) {
   return `export const ${nameOf(file)}: string = \`${escaped(prelude + body)}\`;\n`;
 }
 
-const BANNER = '// Made by scripts/generate-lua.mjs from the .lua files in this folder. Do not edit.\n';
+const BANNER =
+  '// Made by scripts/generate/generate-lua.mjs from the .lua files in this folder. Do not edit.\n';
 const modules = {
   'generated.ts': `${BANNER}
 import { Script } from './script.ts';

@@ -10,7 +10,7 @@ import { licenceFile, licenceOf } from './licences.mjs';
 import { syncFolder } from './sync-folder.mjs';
 import { isUpToDate, markUpToDate } from './up-to-date.mjs';
 
-const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+const at = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const require = createRequire(at('packages/review/package.json'));
 const from = (name) => dirname(require.resolve(`${name}/package.json`));
 const VSCODE = from('@vscode/tree-sitter-wasm');
@@ -70,7 +70,7 @@ export async function writeGrammars() {
   const outputs = [...grammars.map(([name]) => name), 'LICENSES.txt'].map((name) => join(folder, name));
   const inputs = [
     ...Object.values(FILES),
-    ...['package-lock.json', 'scripts/grammars.mjs', 'scripts/licences.mjs'].map(at),
+    ...['package-lock.json', 'scripts/build/grammars.mjs', 'scripts/build/licences.mjs'].map(at),
   ];
   if (isUpToDate(outputs, inputs)) return;
 

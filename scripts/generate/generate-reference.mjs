@@ -15,7 +15,7 @@ const { pages, problems } = readReference();
 if (problems.length > 0) fail(problems);
 
 const files = toMarkdown(pages);
-const folder = new URL('../docs/api/', import.meta.url);
+const folder = new URL('../../docs/api/', import.meta.url);
 const present = existsSync(folder) ? readdirSync(folder).filter((file) => file.endsWith('.md')) : [];
 const stale = [...new Set([...files.keys(), ...present])].filter(
   (file) => !present.includes(file) || readFileSync(new URL(file, folder), 'utf8') !== files.get(file),

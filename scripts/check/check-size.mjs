@@ -1,6 +1,6 @@
 // Fails if the package exceeds its size budget: npm run check:size, after a build.
 import { execSync } from 'node:child_process';
-import { bundleSize } from '../packages/bench/dist/bundle-size.js';
+import { bundleSize } from '../../packages/bench/dist/bundle-size.js';
 
 /** In kB of 1,000 bytes. An alarm for accidental growth, not a target. */
 const BUDGET = {
@@ -13,7 +13,7 @@ const BUDGET = {
 
 /** The sum of the sizes of the packed files, which npm calls the unpacked size. */
 function installedKb() {
-  const options = { cwd: new URL('../', import.meta.url), encoding: 'utf8' };
+  const options = { cwd: new URL('../../', import.meta.url), encoding: 'utf8' };
   const [{ unpackedSize }] = JSON.parse(execSync('npm pack --dry-run --json --ignore-scripts', options));
   return unpackedSize / 1_000;
 }
@@ -36,7 +36,7 @@ if (exceeded.length > 0) {
 The package exceeds its size budget. Look for what has grown:
 - in a bundle: a new import in packages/holdfast/src that pulls in more than it needs
 - in the installed package: the files that \`npm pack --dry-run --ignore-scripts\` lists
-If the growth is worth it, raise BUDGET in scripts/check-size.mjs, say why in the commit message, and update
+If the growth is worth it, raise BUDGET in scripts/check/check-size.mjs, say why in the commit message, and update
 the sizes in docs/start/install.md.`);
   process.exit(1);
 }

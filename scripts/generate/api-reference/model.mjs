@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseSync } from 'rolldown/utils';
+import { ENTRIES } from '../../build/entries.mjs';
 import { exportsOf } from '../declarations.mjs';
-import { ENTRIES } from '../entries.mjs';
 import { FIRST_METHODS, PAGES } from './contents.mjs';
 import { parseDocComment } from './doc-comment.mjs';
 
@@ -37,7 +37,7 @@ const KINDS = {
 const SIGNATURE_WIDTH = 80;
 
 const EXPORTS = Object.entries(ENTRIES).flatMap(([path, module]) => {
-  const file = fileURLToPath(new URL(`../../packages/holdfast/dist/${module}.d.ts`, import.meta.url));
+  const file = fileURLToPath(new URL(`../../../packages/holdfast/dist/${module}.d.ts`, import.meta.url));
   const entry = `holdfast${path.slice(1)}`;
   const types = typeExportsOf(file);
   return [...exportsOf(file)].map(([name, resolve]) => ({
@@ -184,7 +184,8 @@ export function readReference() {
   }));
   const shown = new Set(pages.flatMap(({ sections }) => sections.map(({ declaration }) => declaration)));
   const problems = EXPORTS.filter(({ declaration }) => !shown.has(declaration)).map(
-    ({ entry, name }) => `${entry}: ${name} is on no page; add it to scripts/api-reference/contents.mjs`,
+    ({ entry, name }) =>
+      `${entry}: ${name} is on no page; add it to scripts/generate/api-reference/contents.mjs`,
   );
   // A type that is not exported goes to the end of the first page that names it. The loop visits it too.
   for (const { sections } of pages.filter(({ onlyExports }) => !onlyExports))

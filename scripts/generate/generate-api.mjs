@@ -2,8 +2,8 @@
 // With --check, fails if it is out of date.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { ENTRIES } from '../build/entries.mjs';
 import { exportsOf } from './declarations.mjs';
-import { ENTRIES } from './entries.mjs';
 
 /** @import { Declaration } from './declarations.mjs' */
 
@@ -14,7 +14,7 @@ const code = (text) => `\`\`\`ts\n${text}\`\`\``;
 
 const entries = Object.entries(ENTRIES).map(([entry, module]) => {
   const path = `holdfast${entry.slice(1)}`;
-  const file = fileURLToPath(new URL(`../packages/holdfast/dist/${module}.d.ts`, import.meta.url));
+  const file = fileURLToPath(new URL(`../../packages/holdfast/dist/${module}.d.ts`, import.meta.url));
   const exports = [...exportsOf(file)]
     .map(([name, resolve]) => ({ name, declaration: resolve() }))
     .sort(byName);
@@ -69,7 +69,7 @@ ${entries.map(({ path }) => `- [${path}](#${path.replaceAll('/', '')})`).join('\
 ${entries.flatMap(section).join('\n\n')}
 `;
 
-const target = new URL('../packages/holdfast/API.md', import.meta.url);
+const target = new URL('../../packages/holdfast/API.md', import.meta.url);
 if (!process.argv.includes('--check')) writeFileSync(target, report);
 else if (readFileSync(target, 'utf8') !== report) {
   console.error('The public types differ from API.md: run `npm run generate` and review the diff');

@@ -19,7 +19,7 @@ const VERSION_FILES = {
 };
 const HEADING = '## Unreleased\n';
 
-const at = (file) => new URL(`../${file}`, import.meta.url);
+const at = (file) => new URL(`../../${file}`, import.meta.url);
 const read = (file) => readFileSync(at(file), 'utf8');
 const root = at('.');
 const run = (command, ...args) => execFileSync(command, args, { cwd: root, stdio: 'inherit' });

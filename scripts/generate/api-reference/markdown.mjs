@@ -7,7 +7,7 @@ import { INTRODUCTION } from './contents.mjs';
 
 const NOTICE = '<!-- Generated from the doc comments by npm run generate. Do not edit. -->';
 
-const BIOME = fileURLToPath(new URL('../../node_modules/.bin/biome', import.meta.url));
+const BIOME = fileURLToPath(new URL('../../../node_modules/.bin/biome', import.meta.url));
 const EXAMPLE = /(?<=^Example:\n\n```ts\n).*?(?=\n```$)/gms;
 const SEPARATOR = '\n\n// next example\n\n';
 

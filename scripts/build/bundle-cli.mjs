@@ -8,7 +8,7 @@ import { inAscii } from './in-ascii.mjs';
 import { bundledLicences } from './licences.mjs';
 import { filesIn, isUpToDate } from './up-to-date.mjs';
 
-const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+const at = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const bundle = at('packages/cli/bundle');
 
 /** The file of the library's bundle that an import of the CLI stands for, if any. */
@@ -32,7 +32,7 @@ const sharedLibrary = {
 
 const inputs = [
   ...['cli', 'holdfast'].flatMap((name) => filesIn(at(`packages/${name}/dist`), '.js')),
-  ...['bundle-cli', 'entries', 'in-ascii', 'licences'].map((name) => at(`scripts/${name}.mjs`)),
+  ...['bundle-cli', 'entries', 'in-ascii', 'licences'].map((name) => at(`scripts/build/${name}.mjs`)),
   at('package-lock.json'),
 ];
 if (!isUpToDate([`${bundle}/main.js`, `${bundle}/LICENSES.txt`], inputs)) {

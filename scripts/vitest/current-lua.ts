@@ -15,10 +15,10 @@ declare module 'vitest' {
   }
 }
 
-const ROOT = fileURLToPath(new URL('../', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const BUNDLE = `${ROOT}packages/holdfast/bundle`;
 const GENERATED = globSync('packages/holdfast/src/lua/**/generated*.ts', { cwd: ROOT, absolute: true });
-const GENERATE = 'node scripts/generate-lua.mjs';
+const GENERATE = 'node scripts/generate/generate-lua.mjs';
 
 export default function requireCurrentLua(project: TestProject): void {
   // Every project inherits this setup.
