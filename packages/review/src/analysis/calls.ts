@@ -8,7 +8,7 @@ import type { Call, Code } from '../syntax/code.ts';
 import { callOf } from '../syntax/common.ts';
 import { keyNameOf } from '../syntax/walk.ts';
 import { amountAfter, checked, weakest, withAmount } from './amount.ts';
-import { resolveCallee } from './callee.ts';
+import { type Callee, resolveCallee } from './callee.ts';
 import { isFrameworkCache, quirkOf } from './client-quirks.ts';
 import { type Command, commandOf } from './command.ts';
 import { commandWords, forwardedCommand } from './forwarders.ts';
@@ -46,14 +46,8 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
     const args = call.args.map(
       ({ name }, i): Arg => ({ ...(name && { name }), value: checked(values[i + of.length] ?? NULL, next) }),
     );
-    const outcomes = callWith(
-      interpreter,
-      call,
-      receiver,
-      spellsEval(call) ? commandWords(args) : args,
-      next,
-      scope,
-    );
+    const operands = spellsEval(call) ? commandWords(args) : args;
+    const outcomes = callWith({ interpreter, call, of: receiver, args: operands, state: next, scope });
     const amount = amountAfter(call.name, receiver, args);
     const origin = originAfter(familyOf(scope.unit), call.name, receiver, args);
     if (amount === undefined && origin === undefined) return outcomes;
@@ -66,189 +60,243 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
 
 const spellsEval = ({ spells }: Call): boolean => /^eval/i.test(spells?.name ?? '');
 
-function callWith(
-  interpreter: Interpreter,
-  call: Call,
-  of: Value | undefined,
-  args: readonly Arg[],
-  state: State,
-  scope: Scope,
-): Outcome[] {
-  const { name, line } = call;
-  const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];
-  const { language } = scope.unit;
+/** A call whose receiver and arguments have been evaluated on one path. */
+interface Invocation {
+  readonly interpreter: Interpreter;
+  readonly call: Call;
+  readonly of: Value | undefined;
+  readonly args: readonly Arg[];
+  readonly state: State;
+  readonly scope: Scope;
+}
 
-  const { names, symbols, callGraph } = interpreter;
+/** The outcomes of a call, or `undefined` if it is of another kind. */
+type Attempt = Outcome[] | undefined;
 
-  const send = (command: Command): Outcome[] => {
-    const keyName = keyNameOf(call, language);
-    const check = quirkOf(command, of, scope.unit, symbols);
-    const sent = interpreter.sender.send({ ...command, keyName, check }, of, state, scope, line);
-    return withCallback(interpreter, sent, args, scope, line);
-  };
+const on = (value: Value, state: State): Outcome[] => [{ how: 'on', value, state }];
+
+/** The first kind of call that fits decides. */
+function callWith(invocation: Invocation): Outcome[] {
+  const { interpreter, call, of, args, state, scope } = invocation;
+  const { symbols } = interpreter;
   const forwarded = forwardedCommand(call, scope);
-  if (forwarded !== undefined) return send(forwarded);
+  if (forwarded !== undefined) return send(invocation, forwarded);
 
-  const alias = symbols.alias(name, scope.unit);
-  const callee = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
-  if (isRoute(args)) return on(unknown('route'));
-  if (
-    call.of &&
-    of &&
-    /^append$/i.test(name) &&
-    (of.is === 'text' || (of.is === 'made' && /^StringBu/.test(of.name)))
-  ) {
-    const built: Value = {
-      is: 'text',
-      parts: [...(of.is === 'text' ? of.parts : of.args.map(({ value }) => value)), args[0]?.value ?? NULL],
-    };
-    return on(built, names.assign(builderOf(call), built, state, scope));
-  }
-  if (callee?.is === 'settler')
-    return on(
-      NULL,
-      set(
-        successAfterError(interpreter, args[0]?.value ?? NULL, state, scope, line),
-        callee.slot,
-        args[0]?.value ?? NULL,
-      ),
-    );
-  if (callee?.is === 'function' && !spellsEval(call)) {
-    const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(language);
+  const alias = symbols.alias(call.name, scope.unit);
+  const held = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
+  if (isRoute(args)) return on(unknown('route'), state);
+  const local = stringBuilderCall(invocation) ?? (held && valueCall(invocation, held));
+  if (local !== undefined) return local;
+
+  const own = alias === undefined ? resolveCallee(symbols, call, of, scope) : undefined;
+  return (
+    scriptArgumentCall(invocation, own) ??
+    scriptObjectCall(invocation) ??
+    scriptFileCall(invocation) ??
+    (own && inlinedCall(invocation, own)) ??
+    constructorCall(invocation) ??
+    libraryCall(invocation) ??
+    groupCall(invocation) ??
+    conditionCall(invocation) ??
+    customCommandCall(invocation) ??
+    watchCall(invocation) ??
+    optionBuilderCall(invocation) ??
+    commandCall(invocation, alias ?? call.name) ??
+    languageCall(interpreter, call, of, args, state, scope)
+  );
+}
+
+function send({ interpreter, call, of, args, state, scope }: Invocation, command: Command): Outcome[] {
+  const keyName = keyNameOf(call, scope.unit.language);
+  const check = quirkOf(command, of, scope.unit, interpreter.symbols);
+  const sent = interpreter.sender.send({ ...command, keyName, check }, of, state, scope, call.line);
+  return withCallback(interpreter, sent, args, scope, call.line);
+}
+
+function runScript({ interpreter, call, args, state, scope }: Invocation, script: Script): Outcome[] {
+  const operands = args.filter(
+    ({ value }) => scriptOf(value) === undefined && !/^eval(sha)?$/i.test(identity(value)),
+  );
+  const sent = interpreter.sender.script(script, scriptArguments(operands, script), state, scope, call.line);
+  return withCallback(interpreter, sent, args, scope, call.line);
+}
+
+/** `builder.append(text)` */
+function stringBuilderCall({ interpreter, call, of, args, state, scope }: Invocation): Attempt {
+  if (!call.of || !of || !/^append$/i.test(call.name)) return undefined;
+  if (of.is !== 'text' && !(of.is === 'made' && /^StringBu/.test(of.name))) return undefined;
+  const built: Value = {
+    is: 'text',
+    parts: [...(of.is === 'text' ? of.parts : of.args.map(({ value }) => value)), args[0]?.value ?? NULL],
+  };
+  return on(built, interpreter.names.assign(builderOf(call), built, state, scope));
+}
+
+/** A call of what a variable holds: a promise's `resolve`, a function or a script. */
+function valueCall(invocation: Invocation, callee: Value): Attempt {
+  const { interpreter, call, args, state, scope } = invocation;
+  const { name, line } = call;
+  const first = args[0]?.value ?? NULL;
+  if (callee.is === 'settler')
+    return on(NULL, set(successAfterError(interpreter, first, state, scope, line), callee.slot, first));
+  if (callee.is === 'function' && !spellsEval(call)) {
+    const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(scope.unit.language);
     const reported =
-      args[0]?.value.is === 'error'
+      first.is === 'error'
         ? interpreter.note(state, scope, line, 'work', '', { name, reportsError: CALLBACK.test(name) })
         : state;
     return invokeValue(interpreter, callee, args.slice(bindsThis ? 1 : 0), reported, scope, line);
   }
-  const runScript = (script: Script): Outcome[] => {
-    const operands = args.filter(
-      ({ value }) => scriptOf(value) === undefined && !/^eval(sha)?$/i.test(identity(value)),
-    );
-    const sent = interpreter.sender.script(script, scriptArguments(operands, script), state, scope, line);
-    return withCallback(interpreter, sent, args, scope, line);
-  };
-  const called = callee && scriptOf(callee);
-  if (called !== undefined) return runScript(called);
+  const script = scriptOf(callee);
+  return script && runScript(invocation, script);
+}
 
-  const own = alias === undefined ? resolveCallee(symbols, call, of, scope) : undefined;
-  // Helpers that load, cache and send scripts are too varied to interpret: the script is taken from their
-  // arguments.
-  const passed = args
+/** Helpers that load, cache and send scripts are too varied to interpret: the script is taken from their arguments. */
+function scriptArgumentCall(invocation: Invocation, own: Callee | undefined): Attempt {
+  const { interpreter, call, args, state, scope } = invocation;
+  const { name, line } = call;
+  const script = args
     .map(({ value }) =>
       value.is === 'instance' && !/script|lua/i.test(value.class.name) ? undefined : scriptOf(value),
     )
     .find((one) => one !== undefined);
+  if (script === undefined) return undefined;
   const runs =
     RUNS.test(name) ||
     spellsEval(call) ||
     (own !== undefined && args.length > 1 && !/load|create|register|define|build|make|new/i.test(name));
-  if (passed !== undefined && runs) return runScript(passed);
-  if (passed !== undefined && !(call.makes && args.length > 2)) {
-    const loaded: Value = { is: 'made', name, args, line };
-    // script.setScriptText(…)
-    if (name.startsWith('set') && call.of) return on(loaded, names.assign(call.of, loaded, state, scope));
-    return withCallback(interpreter, on(loaded), args, scope, line);
-  }
-  const receiver = of && RUNS.test(name) ? scriptOf(of) : undefined;
-  if (receiver !== undefined) return runScript(receiver);
-  // A script propagates through readers and streams.
-  if (of?.is === 'made' && scriptOf(of) !== undefined) return on(of);
-  const file =
-    /script|lua/i.test(name) && args.length === 1
-      ? symbols.luaFile(`${identity(args[0]?.value ?? NULL)}.lua`, scope.unit)
-      : undefined;
-  if (file !== undefined) return on({ is: 'constant', value: file });
-  if (own !== undefined && callGraph.shouldInline(own.fn, interpreter.shallow)) {
-    const outcomes = invoke(
-      interpreter,
-      own.fn,
-      args,
-      state,
-      scope,
-      line,
-      own.self,
-      undefined,
-      keyNameOf(call, language),
-    );
-    return summarised(outcomes, state, name, args);
-  }
-  if (/^(opsFor\w+|bound\w*Ops)$/.test(name)) return on({ is: 'made', name, args, line });
-  if (call.makes || (/^(python|kotlin)$/.test(language) && call.of === undefined)) {
-    const constructed = interpreter.symbols.class(name, scope.unit);
-    if (constructed !== undefined) return on({ is: 'instance', class: constructed, args, scope });
-  }
+  if (runs) return runScript(invocation, script);
+  if (call.makes && args.length > 2) return undefined;
+  const loaded: Value = { is: 'made', name, args, line };
+  // script.setScriptText(…)
+  if (name.startsWith('set') && call.of)
+    return on(loaded, interpreter.names.assign(call.of, loaded, state, scope));
+  return withCallback(interpreter, on(loaded, state), args, scope, line);
+}
 
-  const lock = libraryLockOf(name, of, args, language, {
+/** `script.run(keys, args)` */
+function scriptObjectCall(invocation: Invocation): Attempt {
+  const { call, of, state } = invocation;
+  const script = of && scriptOf(of);
+  if (of === undefined || script === undefined) return undefined;
+  if (RUNS.test(call.name)) return runScript(invocation, script);
+  // A script propagates through readers and streams.
+  return of.is === 'made' ? on(of, state) : undefined;
+}
+
+/** `loadScript('acquire')`, beside a file `acquire.lua` */
+function scriptFileCall({ interpreter, call, args, state, scope }: Invocation): Attempt {
+  if (!/script|lua/i.test(call.name) || args.length !== 1) return undefined;
+  const source = interpreter.symbols.luaFile(`${identity(args[0]?.value ?? NULL)}.lua`, scope.unit);
+  return source === undefined ? undefined : on(text(source), state);
+}
+
+/** A function in the reviewed files. */
+function inlinedCall({ interpreter, call, args, state, scope }: Invocation, { fn, self }: Callee): Attempt {
+  if (!interpreter.callGraph.shouldInline(fn, interpreter.shallow)) return undefined;
+  const keyName = keyNameOf(call, scope.unit.language);
+  const outcomes = invoke(interpreter, fn, args, state, scope, call.line, self, undefined, keyName);
+  return summarised(outcomes, state, call.name, args);
+}
+
+/** A class in the reviewed files, or Spring's `opsForValue()`. */
+function constructorCall({ interpreter, call, args, state, scope }: Invocation): Attempt {
+  const { name, line } = call;
+  if (/^(opsFor\w+|bound\w*Ops)$/.test(name)) return on({ is: 'made', name, args, line }, state);
+  const mayConstruct = call.makes || (/^(python|kotlin)$/.test(scope.unit.language) && call.of === undefined);
+  const constructed = mayConstruct ? interpreter.symbols.class(name, scope.unit) : undefined;
+  return constructed && on({ is: 'instance', class: constructed, args, scope }, state);
+}
+
+/** It makes or uses a library's lock. */
+function libraryCall({ interpreter, call, of, args, state, scope }: Invocation): Attempt {
+  const { name, line } = call;
+  const { symbols } = interpreter;
+  const lock = libraryLockOf(name, of, args, scope.unit.language, {
     usesRedis: symbols.usesRedis(scope.unit),
     isFrameworkCache: name === 'lock' && isFrameworkCache(of, scope.unit, symbols),
   });
-  if (lock !== undefined) {
-    const about = [
-      { name: 'library', value: { is: 'constant', value: lock.library } as Value },
-      { name: 'key', value: lock.key },
-      { name: 'timeout', value: text(lock.timeout) },
-      ...(lock.check ? [{ name: 'check', value: text(lock.check) }] : []),
-    ];
-    // Laravel: Cache::lock("name", 10, …)->get(fn)
-    return on({ is: 'made', name: 'a lock', args: about, line, scope });
-  }
-  if (of?.is === 'made' && of.name === 'a lock')
-    return useLibraryLock(interpreter, call, of, args, state, scope);
+  if (lock === undefined)
+    return of?.is === 'made' && of.name === 'a lock'
+      ? useLibraryLock(interpreter, call, of, args, state, scope)
+      : undefined;
+  const about = [
+    { name: 'library', value: text(lock.library) },
+    { name: 'key', value: lock.key },
+    { name: 'timeout', value: text(lock.timeout) },
+    ...(lock.check ? [{ name: 'check', value: text(lock.check) }] : []),
+  ];
+  // Laravel: Cache::lock("name", 10, …)->get(fn)
+  return on({ is: 'made', name: 'a lock', args: about, line, scope }, state);
+}
 
-  const group = groupOf(name, of, args, language);
+/** The start or the end of a pipeline or a transaction. */
+function groupCall({ interpreter, call, of, args, state, scope }: Invocation): Attempt {
+  const { name, line } = call;
+  const group = groupOf(name, of, args, scope.unit.language);
   if (group !== undefined)
     return interpreter.sender.group(group, args, state, scope, line, (fn, given, next) =>
       invokeValue(interpreter, fn, given, next, scope, line),
     );
-  if (isEnd(name, of, state))
-    return withCallback(interpreter, interpreter.sender.ends(state, scope, line), args, scope, line);
+  return isEnd(name, of, state)
+    ? withCallback(interpreter, interpreter.sender.ends(state, scope, line), args, scope, line)
+    : undefined;
+}
 
-  // A transaction that is conditional on still owning the lock.
-  if (name === 'StringEqual' && args[0] !== undefined) {
-    const key = identity(args[0].value);
-    return on(
-      NULL,
-      interpreter.note(interpreter.note(state, scope, line, 'watch', key), scope, line, 'compare', key, {
-        same: true,
-      }),
-    );
-  }
+/** StackExchange.Redis: a transaction that is conditional on still owning the lock, or on a size. */
+function conditionCall({ interpreter, call, args: [first], state, scope }: Invocation): Attempt {
+  const { name, line } = call;
+  const compares = name === 'StringEqual';
+  if (!first || !(compares || /^(Sorted)?(Set|Hash|List)Length(Equal|LessThan)$/.test(name)))
+    return undefined;
+  const key = identity(first.value);
+  const watching = interpreter.note(state, scope, line, 'watch', key);
+  return on(
+    NULL,
+    compares ? interpreter.note(watching, scope, line, 'compare', key, { same: true }) : watching,
+  );
+}
 
-  if (/^(Sorted)?(Set|Hash|List)Length(Equal|LessThan)$/.test(name) && args[0] !== undefined)
-    return on(NULL, interpreter.note(state, scope, line, 'watch', identity(args[0].value)));
+/** A script that `defineCommand` has made a method of the client. */
+function customCommandCall(invocation: Invocation): Attempt {
+  const { symbols, names } = invocation.interpreter;
+  const defined = symbols.customCommands.get(invocation.call.name);
+  const script = defined && scriptOf(names.constant(defined.code, defined.unit));
+  return script && runScript(invocation, script);
+}
 
-  const defined = symbols.customCommands.get(name);
-  const custom = defined && scriptOf(names.constant(defined.code, defined.unit));
-  if (custom !== undefined) return runScript(custom);
-
-  // go-redis: Watch(ctx, func(tx) error { … }, keys...)
+/** go-redis: `Watch(ctx, func(tx) error { … }, keys...)` */
+function watchCall({ interpreter, call: { name, line }, args, state, scope }: Invocation): Attempt {
   const guarded = name === 'Watch' ? args.findIndex(({ value }) => value.is === 'function') : -1;
-  if (guarded >= 0) {
-    const watching = args
-      .slice(guarded + 1)
-      .reduce((now, key) => interpreter.note(now, scope, line, 'watch', identity(key.value)), state);
-    return invokeValue(interpreter, args[guarded]?.value ?? NULL, [], watching, scope, line);
-  }
+  if (guarded < 0) return undefined;
+  const watching = args
+    .slice(guarded + 1)
+    .reduce((now, key) => interpreter.note(now, scope, line, 'watch', identity(key.value)), state);
+  return invokeValue(interpreter, args[guarded]?.value ?? NULL, [], watching, scope, line);
+}
 
-  if (
-    /^(nx|xx|ex|px|exat|pxat|ifabsent|ifpresent|expiry)$/i.test(name) &&
-    args.every(({ value }) => value.is !== 'function')
-  ) {
-    const before = of?.is === 'made' ? of.args : [];
-    const options: Value = {
-      is: 'made',
-      name: 'options',
-      line,
-      args: [...before, { name: name.toLowerCase(), value: args[0]?.value ?? TRUE }],
-    };
-    const builder = builderOf(call);
-    const isVariable = builder.is === 'name' && names.variable(builder.name, state, scope) !== undefined;
-    return on(options, isVariable ? names.assign(builder, options, state, scope) : state);
-  }
+/** `SetParams.setParams().nx().px(ttl)` */
+function optionBuilderCall({ interpreter: { names }, call, of, args, state, scope }: Invocation): Attempt {
+  const { name, line } = call;
+  if (!/^(nx|xx|ex|px|exat|pxat|ifabsent|ifpresent|expiry)$/i.test(name)) return undefined;
+  if (args.some(({ value }) => value.is === 'function')) return undefined;
+  const before = of?.is === 'made' ? of.args : [];
+  const options: Value = {
+    is: 'made',
+    name: 'options',
+    line,
+    args: [...before, { name: name.toLowerCase(), value: args[0]?.value ?? TRUE }],
+  };
+  const builder = builderOf(call);
+  const isVariable = builder.is === 'name' && names.variable(builder.name, state, scope) !== undefined;
+  return on(options, isVariable ? names.assign(builder, options, state, scope) : state);
+}
 
-  const command = commandOf(alias ?? name, of, args, language);
-  return command === undefined ? languageCall(interpreter, call, of, args, state, scope) : send(command);
+/** A client's method. `name` has aliases resolved. */
+function commandCall(invocation: Invocation, name: string): Attempt {
+  const { of, args, scope } = invocation;
+  const command = commandOf(name, of, args, scope.unit.language);
+  return command && send(invocation, command);
 }
 
 /** The value that is called, if a variable, a field or a property holds it. */
