@@ -9,7 +9,7 @@ import { page } from './report/page.ts';
 import { sarif } from './report/sarif.ts';
 import { caveats, printable, skippedFolders, summary } from './report/summary.ts';
 import { terminal, terminalInventory } from './report/terminal.ts';
-import { columnsOf, wrapped } from './report/wrap.ts';
+import { columnsOf, pathColumnsOf, wrapped } from './report/wrap.ts';
 import { type Progress, type Scan, scan } from './scan.ts';
 
 interface Options {
@@ -85,14 +85,15 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   if (options.inventory && options.sarif)
     throw new UsageError('--inventory and --sarif are mutually exclusive');
   const done = await scan(paths, { ...options, progress: progress() });
+  const widths = [columnsOf(process.stdout), pathColumnsOf(process.stdout)] as const;
   if (options.html !== undefined) await writeFile(options.html, page(done));
   if (options.json)
     process.stdout.write(
       `${JSON.stringify(options.inventory ? inventoryWithChecks(done) : done.findings.map(plain), null, 2)}\n`,
     );
   else if (options.sarif) process.stdout.write(sarif(done));
-  else if (options.inventory) process.stdout.write(terminalInventory(done));
-  else if (options.html === undefined) process.stdout.write(terminal(done));
+  else if (options.inventory) process.stdout.write(terminalInventory(done, ...widths));
+  else if (options.html === undefined) process.stdout.write(terminal(done, ...widths));
   else print(process.stdout, [...summary(done), `Wrote ${printable(options.html)}`]);
   if (options.json || options.sarif) printCaveats(done);
   // The findings hold no doubts, and the inventory holds none about unread code.
@@ -121,7 +122,7 @@ function warn(message: string): void {
 }
 
 function print(stream: NodeJS.WriteStream, lines: readonly string[]): void {
-  stream.write(`${lines.flatMap((line) => wrapped(line, columnsOf(stream), '  ')).join('\n')}\n`);
+  stream.write(`${lines.flatMap((line) => wrapped(line, pathColumnsOf(stream), '  ')).join('\n')}\n`);
 }
 
 /** Shows progress on a TTY after the first second. */

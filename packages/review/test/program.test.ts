@@ -232,3 +232,14 @@ test('the closing hint works when it is pasted into a shell', { tags: ['extended
   await promisify(exec)(command, { cwd: folder });
   expect(readFileSync(join(folder, 'holdfast-review.html'), 'utf8')).toContain('<svg class="sequence"');
 });
+
+test.for([[], ['--inventory'], ['--json']])('piped output keeps each path on one line: %j', async (flags) => {
+  const path = project(`deep/${'far away/'.repeat(30)}`, {
+    'bug.py': BLIND,
+    'doubt.py': 'def take(name):\n    return redis.setnx(name, 1)\n',
+  });
+  const { stdout, stderr } = await review(path, ...flags);
+  const lines = `${stdout}${stderr}`.split('\n').filter((line) => /far|away/.test(line));
+  expect(lines.join()).toMatch(/bug\.py.*doubt\.py/);
+  for (const line of lines) expect(line).toContain(`deep/${'far away/'.repeat(29)}far away`);
+});

@@ -101,6 +101,20 @@ test('a constant value and the releases that cannot check it are shown as one bu
   for (const line of [3, 4, 5]) expect(report).toContain(`a.js:${line}`);
 });
 
+test('a finding that is folded into another keeps its reason', async () => {
+  const done = await review({
+    'a.py': `def acquire_lock(conn, token):
+    if conn.setnx('lock:a', token):
+        conn.expire('lock:a', 9)
+        return token
+    if not conn.ttl('lock:a'):
+        conn.expire('lock:a', 9)`,
+  });
+  expect(terminal(done, 200)).toContain('1 bug found (2 findings)');
+  for (const report of [terminal(done, 200), page(done)])
+    for (const { why } of done.findings) expect(report).toContain(why);
+});
+
 test.for([
   ['sale:{options.event.data.invoice.id}', 'sale:{invoice.id}'],
   ['lock:{self.load()[each item].id}', 'lock:{load.id}'],

@@ -28,6 +28,11 @@ export function bugsOf(findings: readonly DetailedFinding[]): Bug[] {
   return groupBy(findings, mistakeOf).map((bug) => bug.sort((a, b) => order(a) - order(b)));
 }
 
+/** The reasons of the other findings, if they differ from that of the first. */
+export function furtherReasonsOf(bug: Bug): string[] {
+  return [...new Set(bug.map(({ why }) => why))].slice(1);
+}
+
 /** In the order in which they are applied: the acquire before the release. */
 export function fixesOf(bug: Bug): string[] {
   const needed = bug.filter(({ fault }) => fault !== 'ttl-check-never-true' || bug[0].fault === fault);

@@ -6,7 +6,7 @@ import { DRAWINGS } from '../own-files.ts';
 import type { Fault } from '../rules/fault.ts';
 import { EXTEND, RELEASE } from '../rules/fixes.ts';
 import type { Scan } from '../scan.ts';
-import { type Bug, bugsOf, fixesOf } from './bugs.ts';
+import { type Bug, bugsOf, fixesOf, furtherReasonsOf } from './bugs.ts';
 import { caveatSections } from './inventory.ts';
 import { summary } from './summary.ts';
 
@@ -93,8 +93,8 @@ ${all.map(article).join('\n')}
 function article(bug: Bug): string {
   return `<article>
 ${bug.map(excerpt).join('\n')}
-${fixesOf(bug)
-  .map((fix) => `<p>Fix: ${escaped(fix)}</p>`)
+${[...furtherReasonsOf(bug), ...fixesOf(bug).map((fix) => `Fix: ${fix}`)]
+  .map((text) => `<p>${escaped(text)}</p>`)
   .join('\n')}
 </article>`;
 }

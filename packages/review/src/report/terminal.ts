@@ -4,7 +4,7 @@ import { styleText } from 'node:util';
 import type { DetailedFinding } from '../finding.ts';
 import { EXTEND, RELEASE } from '../rules/fixes.ts';
 import type { Scan } from '../scan.ts';
-import { type Bug, bugsOf, fixesOf } from './bugs.ts';
+import { type Bug, bugsOf, fixesOf, furtherReasonsOf } from './bugs.ts';
 import { caveatSections, inventorySections, type Section } from './inventory.ts';
 import { inconclusiveReasons, printable, summary } from './summary.ts';
 import { columnsOf, fits, truncated, wrapped, wrappedCommand } from './wrap.ts';
@@ -16,24 +16,29 @@ const paint = (format: Format, text: string) => styleText(format, text, { stream
 const painted = (format: Format, lines: readonly string[]): string[] =>
   lines.map((line) => paint(format, line));
 
-export function terminal(scan: Scan, columns = columnsOf(process.stdout)): string {
+/** `pathColumns` is the width of the lines that may contain a path. */
+export function terminal(scan: Scan, columns = columnsOf(process.stdout), pathColumns = columns): string {
   const { findings } = scan;
   const scripts = Object.entries({ RELEASE, EXTEND })
     .filter(([name]) => findings.some(({ fix }) => fix.includes(name)))
     .flatMap(([name, lua]) => [`${name} is this Lua script:`, ...wrapped(`  ${lua}`, columns, '  '), '']);
   return [
-    ...bugsOf(findings).flatMap((bug) => block(bug, columns)),
+    ...bugsOf(findings).flatMap((bug) => block(bug, columns, pathColumns)),
     ...scripts,
-    ...caveatSections(scan).flatMap((section) => list(section, columns)),
-    ...coloured(scan, columns),
-    ...findings.slice(0, 1).flatMap(({ shown }) => hint(printable(shown), columns)),
+    ...caveatSections(scan).flatMap((section) => list(section, columns, pathColumns)),
+    ...coloured(scan, columns, pathColumns),
+    ...findings.slice(0, 1).flatMap(({ shown }) => hint(printable(shown), pathColumns)),
     '',
   ].join('\n');
 }
 
-export function terminalInventory(scan: Scan, columns = columnsOf(process.stdout)): string {
-  const sections = inventorySections(scan).flatMap((section) => list(section, columns));
-  return [...sections, ...coloured(scan, columns), ''].join('\n');
+export function terminalInventory(
+  scan: Scan,
+  columns = columnsOf(process.stdout),
+  pathColumns = columns,
+): string {
+  const sections = inventorySections(scan).flatMap((section) => list(section, columns, pathColumns));
+  return [...sections, ...coloured(scan, columns, pathColumns), ''].join('\n');
 }
 
 function hint(command: string, columns: number): string[] {
@@ -44,21 +49,26 @@ function hint(command: string, columns: number): string[] {
   ];
 }
 
-function list({ title, rows, check }: Section, columns: number): string[] {
+function list({ title, rows, check }: Section, columns: number, pathColumns: number): string[] {
   return [
     ...(title ? painted('bold', wrapped(`${title}:`, columns)) : []),
-    ...rows.flatMap((row) => wrapped(`  ${row}`, columns, '      ')),
+    ...rows.flatMap((row) => wrapped(`  ${row}`, pathColumns, '      ')),
     ...(check ? wrapped(`  ${check}`, columns, '  ') : []),
     '',
   ];
 }
 
-function block(bug: Bug, columns: number): string[] {
+function block(bug: Bug, columns: number, pathColumns: number): string[] {
   const [{ why, key }] = bug;
-  const texts = [`key: ${key}`, `why: ${why}`, ...fixesOf(bug).map((fix) => `fix: ${fix}`)];
+  const texts = [
+    `key: ${key}`,
+    `why: ${why}`,
+    ...furtherReasonsOf(bug).map((reason) => `and: ${reason}`),
+    ...fixesOf(bug).map((fix) => `fix: ${fix}`),
+  ];
   return [
     ...bug.flatMap((finding, i) => [
-      ...heading(finding, i === 0, columns),
+      ...heading(finding, i === 0, columns, pathColumns),
       ...excerpt(finding, i === 0, columns),
     ]),
     ...texts.flatMap((text) => wrapped(`  ${printable(text)}`, columns, '       ')),
@@ -70,14 +80,15 @@ function heading(
   { file, line, fault, sure, title, context }: DetailedFinding,
   isFirst: boolean,
   columns: number,
+  pathColumns: number,
 ): string[] {
   const place = `${printable(file)}:${line}`;
   const tags = `(${fault}, ${sure}${context ? `, ${context}` : ''})`;
-  if (!isFirst) return wrapped(`  also at ${place}  ${tags}`, columns, '    ');
+  if (!isFirst) return wrapped(`  also at ${place}  ${tags}`, pathColumns, '    ');
   if (fits(`${place}  ${title}  ${tags}`, columns))
     return [`${paint('bold', place)}  ${paint('red', title)}  ${paint('dim', tags)}`];
   return [
-    ...painted('bold', wrapped(place, columns)),
+    ...painted('bold', wrapped(place, pathColumns)),
     ...painted('red', wrapped(`  ${title}  ${tags}`, columns, '  ')),
   ];
 }
@@ -98,14 +109,14 @@ function excerpt({ line, code }: DetailedFinding, isFirst: boolean, columns: num
   });
 }
 
-function coloured(scan: Scan, columns: number): string[] {
+function coloured(scan: Scan, columns: number, pathColumns: number): string[] {
   const [first = '', ...rest] = summary(scan);
   const colour = scan.findings.length > 0 ? 'red' : inconclusiveReasons(scan).length > 0 ? 'yellow' : 'green';
   return [
     ...painted(colour, wrapped(first, columns)),
     ...painted(
       'dim',
-      rest.flatMap((one) => wrapped(one, columns, '  ')),
+      rest.flatMap((one) => wrapped(one, pathColumns, '  ')),
     ),
   ];
 }

@@ -7,6 +7,11 @@ export function columnsOf({ columns }: Pick<NodeJS.WriteStream, 'columns'>): num
   return Math.max(MIN_COLUMNS, columns || Number(process.env.COLUMNS) || DEFAULT_COLUMNS);
 }
 
+/** The width for text that may contain a path. Programs search piped output for paths, so it has no limit. */
+export function pathColumnsOf(stream: Pick<NodeJS.WriteStream, 'columns' | 'isTTY'>): number {
+  return stream.isTTY ? columnsOf(stream) : Number.POSITIVE_INFINITY;
+}
+
 const WIDE =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u;
 
@@ -21,7 +26,8 @@ function fitting(text: string, columns: number): string {
   return text.slice(0, length);
 }
 
-export const fits = (text: string, columns: number): boolean => fitting(text, columns) === text;
+export const fits = (text: string, columns: number): boolean =>
+  text.length * 2 <= columns || fitting(text, columns) === text;
 
 export function truncated(text: string, columns: number): string {
   return fits(text, columns) ? text : `${fitting(text, columns - 1)}…`;
