@@ -60,7 +60,9 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
   const { scriptSites } = interpreter.sender;
   const traced = new Set([...scriptSites.values()].flatMap((at) => [...at.keys()]));
   const all = [
-    ...candidates,
+    ...candidates.map((one) =>
+      one.call && interpreter.otherStoreCalls.has(one.call) ? { ...one, isOtherStore: true } : one,
+    ),
     ...missed,
     ...indirectCandidates(sites, candidates),
     ...unreadScripts(sites, symbols, traced),

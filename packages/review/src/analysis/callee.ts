@@ -153,7 +153,7 @@ function parameterNamed(name: string, scope: Scope | undefined): Parameter | und
   );
 }
 
-function declaredType(name: string, scope: Scope): string | undefined {
+export function declaredType(name: string, scope: Scope): string | undefined {
   return (
     parameterNamed(name, scope)?.type ??
     scope.class?.types.get(name) ??

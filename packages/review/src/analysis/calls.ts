@@ -20,6 +20,7 @@ import { libraryLockOf } from './library.ts';
 import { useLibraryLock } from './library-lock.ts';
 import { entry } from './operators.ts';
 import { originAfter, riskiest, withOrigin } from './origin.ts';
+import { storeOf } from './other-store.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
@@ -294,9 +295,13 @@ function optionBuilderCall({ interpreter: { names }, call, of, args, state, scop
 
 /** A client's method. `name` has aliases resolved. */
 function commandCall(invocation: Invocation, name: string): Attempt {
-  const { of, args, scope } = invocation;
+  const { interpreter, call, of, args, scope } = invocation;
   const command = commandOf(name, of, args, scope.unit.language);
-  return command && send(invocation, command);
+  if (command === undefined) return undefined;
+  const store = storeOf(command, call, of, scope, interpreter.symbols);
+  if (store !== 'other') return send(invocation, { ...command, mayBeOtherStore: store === 'unconfirmed' });
+  interpreter.otherStoreCalls.add(call);
+  return undefined;
 }
 
 /** The value that is called, if a variable, a field or a property holds it. */

@@ -17,6 +17,8 @@ export interface Command {
   readonly spelling?: string;
   /** What to check, if the client may not send the expiry as it is written. */
   readonly check?: string | undefined;
+  /** Nothing shows that its receiver is a Redis client. */
+  readonly mayBeOtherStore?: boolean;
 }
 
 /** Client aliases for commands, in lower case and without `Async`. */

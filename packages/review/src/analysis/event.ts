@@ -39,6 +39,8 @@ interface Common extends Place {
   readonly expiry?: Expiry | undefined;
   /** The file mentions Redis or one of its clients. */
   readonly onRedis: boolean;
+  /** See `Command`. */
+  readonly mayBeOtherStore?: boolean;
 }
 
 export type Event =

@@ -3,7 +3,7 @@
  * work) and records its events (`event.ts`), which are the only input to the rules.
  */
 
-import type { Code, Fn, Unit } from '../syntax/code.ts';
+import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
 import { LOCK, words } from '../vocabulary.ts';
 import { checked } from './amount.ts';
 import { using, yields } from './blocks.ts';
@@ -56,6 +56,8 @@ export class Interpreter {
   shallow = false;
   /** For each file in which a value exceeded the size limit, a line on which it did. */
   readonly oversized = new Map<string, number>();
+  /** The calls that look like commands, but go to a store other than Redis. */
+  readonly otherStoreCalls = new Set<Call>();
   /** How each entry point was started. */
   readonly #starts = new Map<Fn, readonly [Scope, State]>();
   #steps = 0;

@@ -75,7 +75,7 @@ export class Sender {
   }
 
   #effect(command: Command, state: State, scope: Scope, line: number): Outcome[] {
-    const { verb, key: given, rest, keyName, check } = command;
+    const { verb, key: given, rest, keyName, check, mayBeOtherStore } = command;
     const { language } = scope.unit;
     const expiry = expiryOf(command, language);
     const interpreter = this.#interpreter;
@@ -86,7 +86,10 @@ export class Sender {
       { how: 'on', value: asReply(value), state: next },
     ];
     const noted = (what: Parameters<Interpreter['note']>[3], value: Value, more: object = {}) =>
-      done(value, interpreter.note(state, scope, line, what, key, { keyName, expiry, ...more }));
+      done(
+        value,
+        interpreter.note(state, scope, line, what, key, { keyName, expiry, mayBeOtherStore, ...more }),
+      );
     const value = rest[0]?.value ?? NULL;
     const step = stepOf(command, language);
     if (step !== undefined) return noted(step, YES, { how: 'counter', value });

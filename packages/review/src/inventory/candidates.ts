@@ -21,6 +21,8 @@ export interface Candidate {
   /** The name of the enclosing function. */
   readonly function: string;
   readonly call?: Call;
+  /** The call goes to a store other than Redis. */
+  readonly isOtherStore?: boolean;
   /** The longest literal part of the script, if the candidate is one. */
   readonly script?: string;
   /** All literal parts of the script. */

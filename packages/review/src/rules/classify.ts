@@ -116,6 +116,8 @@ export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classifi
     [!branches, named > 0 ? -1 : -9],
   ];
   const score = evidence.reduce((sum, [applies, weight]) => sum + (applies ? weight : 0), 0);
+  if (score >= LIKELY && acquire.mayBeOtherStore)
+    return notUnderstood('nothing shows that its store is Redis');
   if (score >= LIKELY)
     return {
       status: 'judged',

@@ -7,6 +7,7 @@ import { groupBy } from '../multimap.ts';
 import { withCheckThenSet, withFlagResets } from './check-then-set.ts';
 import { type Classification, classify } from './classify.ts';
 import type { Client } from './clients.ts';
+import { withCounterStarts } from './counter-starts.ts';
 import { fallsBack } from './fallback.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
 import { isSlot, type Lock, locksOf } from './lock.ts';
@@ -74,7 +75,9 @@ function noteOnFallback(holds: Lock['holds']): string | undefined {
 }
 
 export function judge(interpreted: readonly Path[], inOutage: Outage): Verdict[] {
-  const paths = groupBy(withFlagResets(interpreted), ({ entry }) => entry).flatMap(withCheckThenSet);
+  const paths = groupBy(withFlagResets(interpreted), ({ entry }) => entry)
+    .map(withCounterStarts)
+    .flatMap(withCheckThenSet);
   const semaphores = semaphoresOf(paths, inOutage);
   const locks = locksOf(paths);
   const writes = [

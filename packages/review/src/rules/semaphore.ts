@@ -69,8 +69,11 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
     );
     const expires =
       prunes.length > 0 ||
-      change.expiry !== undefined ||
-      context.some((event) => event.what === 'expire' && onKey(event));
+      site.some((use) => use.change.expiry !== undefined) ||
+      context.some(
+        (event) =>
+          (event.what === 'expire' || (event.what === 'write' && event.timeout === 'yes')) && onKey(event),
+      );
     return [
       {
         ...attemptsOf(change, [...entries, ...checks], prunes.length > 0, inOutage),

@@ -139,11 +139,17 @@ const assignment: Rule = (tree, reader) => {
   };
 };
 
+/** A `sync.Map` is ready for use without an initialiser. */
+function zeroValue(tree: Tree, reader: Reader): Code | undefined {
+  const name = reader.text(field(tree, 'type')).replace(/^\*/, '');
+  return name === 'sync.Map' ? { is: 'call', name, args: [], makes: true, line: tree.line } : undefined;
+}
+
 const declaration: Rule = (tree, reader) => {
   const value = field(tree, 'value');
   const names = fields(tree, 'name');
-  if (value === undefined) return nothing(tree, reader);
-  const node = several(value, reader);
+  const node = value ? several(value, reader) : zeroValue(tree, reader);
+  if (node === undefined) return nothing(tree, reader);
   const [only] = names;
   if (!reader.inFunction && names.length === 1) reader.declareField(reader.text(only), node);
   const target: Code =
