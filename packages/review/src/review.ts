@@ -13,6 +13,7 @@ import { candidatesIn, scriptCandidate, textCandidates } from './inventory/candi
 import { indirectCandidates } from './inventory/indirect.ts';
 import { withCandidates } from './inventory/inventory.ts';
 import { Sites } from './inventory/sites.ts';
+import { hasUncheckedCall } from './inventory/unchecked-calls.ts';
 import { unreadScripts } from './inventory/unread-scripts.ts';
 import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
@@ -67,9 +68,11 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     ...indirectCandidates(sites, candidates),
     ...unreadScripts(sites, symbols, traced),
   ];
-  const verdicts = judge(paths, (entry, keys) => interpreter.pathsInOutage(entry, keys)).map((one) =>
-    withMisreadReply(withIgnoredOptions(one, candidates, sources), sources),
-  );
+  const verdicts = judge(
+    paths,
+    (entry, keys) => interpreter.pathsInOutage(entry, keys),
+    (fn, frames) => hasUncheckedCall(units, fn, frames),
+  ).map((one) => withMisreadReply(withIgnoredOptions(one, candidates, sources), sources));
   return [
     ...withCandidates(verdicts, all, scriptSites, sites),
     ...[...interpreter.oversized].map(oversizedValue),

@@ -234,6 +234,8 @@ export class Names {
     const owner = code.of.is === 'name' ? symbols.class(code.of.name, scope.unit) : undefined;
     const constant = owner?.fields.get(code.name);
     const unit = owner && symbols.unitOf(owner);
+    // Python's `enum.auto()`
+    if (constant?.is === 'call' && constant.name === 'auto') return unknown(`${owner?.name}.${code.name}`);
     if (constant !== undefined && unit !== undefined)
       return this.#initial(code.name, this.constant(constant, unit, owner), unit, owner) ?? NULL;
     return (

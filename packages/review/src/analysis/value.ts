@@ -204,9 +204,14 @@ export function same(one: Value, other: Value): boolean | undefined {
   if (a.is === 'random' && a === b) return true;
   if (a.is === 'random' && b.is === 'constant') return false;
   if (never(a, b) || never(b, a)) return false;
-  if (a.is === 'unknown' && b.is === 'unknown' && a.name === b.name) return true;
-  return undefined;
+  if (a.is !== 'unknown' || b.is !== 'unknown') return undefined;
+  if (a.name === b.name) return true;
+  const [x, y] = [a, b].map(({ name }) => ENUM_MEMBER.exec(name)?.[1]);
+  return x !== undefined && x === y ? false : undefined;
 }
+
+/** `Outcome.GRANTED`. Classes of settings are written in the same way. */
+const ENUM_MEMBER = /^(?!.*(?:Config|Settings|Env|ENV)\w*\.)((?:\w+\.)*[A-Z]\w*)\.[A-Z]\w*$/;
 
 /** Whether the value contains a random or time-based part. */
 export function contains(value: Value, is: Value['is']): boolean {

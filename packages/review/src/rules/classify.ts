@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { contains, identity } from '../analysis/value.ts';
 import { ACQUIRE, BUSY, DATA, LOCK, NOT_A_LOCK, RELEASE, words } from '../vocabulary.ts';
 import type { Confidence } from './fault.ts';
-import { type Hold, hasLiteral } from './hold.ts';
+import { type Hold, hasLiteral, releases } from './hold.ts';
 import { locationId, locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
 import type { Semaphore } from './semaphore.ts';
@@ -49,7 +49,6 @@ export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classifi
     return notALock('the key is random, so it is never contended');
 
   const refused = holds.filter(({ got }) => got === 'no');
-  const releases = (hold: Hold): boolean => hold.deletes.length + hold.releases.length > 0;
   const completed = won.filter((hold) => !hold.failed && !hold.truncated);
   const released = completed.some(releases);
   if (!released && semaphores.some(({ initialisers }) => initialisers.includes(locationId(acquire))))

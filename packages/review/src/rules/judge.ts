@@ -4,6 +4,7 @@ import type { Expiry } from '../analysis/expiry.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import type { Priority } from '../finding.ts';
 import { groupBy } from '../multimap.ts';
+import { type MayBeIgnored, noteOnError } from './after-error.ts';
 import { withCheckThenSet, withFlagResets } from './check-then-set.ts';
 import { type Classification, classify } from './classify.ts';
 import type { Client } from './clients.ts';
@@ -74,7 +75,9 @@ function noteOnFallback(holds: Lock['holds']): string | undefined {
     : undefined;
 }
 
-export function judge(interpreted: readonly Path[], inOutage: Outage): Verdict[] {
+const failsOpen = (found: readonly Violation[]): boolean => found.some(({ fault }) => fault === 'fails-open');
+
+export function judge(interpreted: readonly Path[], inOutage: Outage, mayBeIgnored: MayBeIgnored): Verdict[] {
   const paths = groupBy(withFlagResets(interpreted), ({ entry }) => entry)
     .map(withCounterStarts)
     .flatMap(withCheckThenSet);
@@ -104,7 +107,8 @@ export function judge(interpreted: readonly Path[], inOutage: Outage): Verdict[]
       const found = Object.values(RULES).flatMap((rule) => rule.checkLock?.(lock) ?? []);
       const latent = found.filter(({ fault }) => timeout === 'no' && RULES[fault].needsExpiry);
       const isJudged = classification.status === 'judged';
-      const note = noteOn(lock);
+      const note =
+        noteOn(lock) ?? (isJudged && !failsOpen(found) ? noteOnError(holds, mayBeIgnored) : undefined);
       const overwrites = writes.filter(
         (event) => keys.includes(event.key) && locationOf(event).file === file,
       );

@@ -1,8 +1,6 @@
 /** Code that goes on although the lock was refused. No fault names that, so the lock gets a note. */
 import { groupBy } from '../multimap.ts';
-import type { Hold } from './hold.ts';
-
-const releases = (hold: Hold): boolean => hold.deletes.length + hold.releases.length > 0;
+import { type Hold, releases } from './hold.ts';
 
 const ASSERTION = /^(assert|check(state|argument|notnull)?$|require|ensure|invariant|istrue|abort|throw)/i;
 

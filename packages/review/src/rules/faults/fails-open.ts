@@ -1,6 +1,6 @@
 /** Example: `try { return await acquire() } catch { return true }`, or `if (!redis) return true`. */
 import { groupBy } from '../../multimap.ts';
-import { fallsBack } from '../fallback.ts';
+import { losesReply, proceeding, survivors } from '../after-error.ts';
 import type { Hold } from '../hold.ts';
 import { locationOf } from '../location.ts';
 import type { Attempts } from '../lock.ts';
@@ -25,11 +25,13 @@ function check({ acquire, holds, bypasses }: Attempts): Violation[] {
   const offline = [...(returnsSuccess(own) ? bypasses.grants : []), ...bypasses.works].map(
     (event): Violation => ({ ...violation('fails-open', event), key: acquire.key, inferred: true }),
   );
-  return [...groupBy(holds, ({ entry }) => entry).flatMap(proceedsAfterError), ...offline].slice(0, 1);
+  const knowsReply = !losesReply(holds);
+  const open = groupBy(holds, ({ entry }) => entry).flatMap((one) => proceedsAfterError(one, knowsReply));
+  return [...open, ...offline].slice(0, 1);
 }
 
 /** After an error, the code does what otherwise only a holder does. Takes the holds of one entry point. */
-function proceedsAfterError(holds: readonly Hold[]): Violation[] {
+function proceedsAfterError(holds: readonly Hold[], knowsReply: boolean): Violation[] {
   const won = holds.filter(({ got, failed }) => got === 'yes' && !failed);
   const refused = holds.filter(({ got }) => got === 'no');
   const unprotected = new Set(refused.flatMap((hold) => [...hold.works]));
@@ -70,17 +72,14 @@ function proceedsAfterError(holds: readonly Hold[]): Violation[] {
         ) &&
         isProtected(call, holds),
     );
-  const open = holds.find(
-    (hold) =>
-      hold.got === 'error' &&
-      hold.ends === 'return' &&
-      !hold.reportsError &&
-      !hold.recurses &&
-      !fallsBack(hold, holds) &&
-      ((hold.returnsTruthy === true && signals) ||
+  const traced = knowsReply ? proceeding(holds) : undefined;
+  const open =
+    survivors(holds).find(
+      (hold) =>
+        (hold.returnsTruthy === true && signals) ||
         returnsLikeHolder(hold) ||
-        (isComplete && (runsCallback(hold) || [...hold.works].some((work) => protectedWork.has(work))))),
-  );
+        (isComplete && (runsCallback(hold) || [...hold.works].some((work) => protectedWork.has(work)))),
+    ) ?? (traced?.isSure ? traced.hold : undefined);
   return open
     ? [
         {

@@ -139,6 +139,19 @@ const assignment: Rule = (tree, reader) => {
   };
 };
 
+/** The constants that `iota` numbers are the members of an enum. */
+function enumMember(tree: Tree, reader: Reader): Code | undefined {
+  if (tree.type !== 'const_spec' || !/^(iota( *\+ *1)?)?$/.test(reader.text(field(tree, 'value'))))
+    return undefined;
+  const { line } = tree;
+  return {
+    is: 'member',
+    of: { is: 'name', name: 'Iota', line },
+    name: `N${reader.text(field(tree, 'name'))}`,
+    line,
+  };
+}
+
 /** A `sync.Map` is ready for use without an initialiser. */
 function zeroValue(tree: Tree, reader: Reader): Code | undefined {
   const name = reader.text(field(tree, 'type')).replace(/^\*/, '');
@@ -148,7 +161,7 @@ function zeroValue(tree: Tree, reader: Reader): Code | undefined {
 const declaration: Rule = (tree, reader) => {
   const value = field(tree, 'value');
   const names = fields(tree, 'name');
-  const node = value ? several(value, reader) : zeroValue(tree, reader);
+  const node = enumMember(tree, reader) ?? (value ? several(value, reader) : zeroValue(tree, reader));
   if (node === undefined) return nothing(tree, reader);
   const [only] = names;
   if (!reader.inFunction && names.length === 1) reader.declareField(reader.text(only), node);

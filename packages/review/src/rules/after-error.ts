@@ -1,0 +1,158 @@
+/** What the code does after an acquire has failed with an error that it does not pass on. */
+import { callStack } from '../analysis/event.ts';
+import { identity, truth } from '../analysis/value.ts';
+import { groupBy } from '../multimap.ts';
+import type { Fn } from '../syntax/code.ts';
+import { ACQUIRE, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
+import { fallsBack } from './fallback.ts';
+import { type Hold, releases, workId } from './hold.ts';
+import { framesOf, locationOf } from './location.ts';
+import { ignoresRefusal } from './refusal.ts';
+
+type Work = Hold['calls'][number];
+
+export interface Proceeding {
+  readonly hold: Hold;
+  /** Otherwise the code may yet stop in a way that was not traced. */
+  readonly isSure: boolean;
+}
+
+/** Whether some call of the function, other than those at these `file:line`, may ignore its result. */
+export type MayBeIgnored = (fn: Fn, traced: ReadonlySet<string>) => boolean;
+
+/** The attempts that handle an error and go on, without another lock. */
+export const survivors = (holds: readonly Hold[]): Hold[] =>
+  holds.filter(
+    (hold) =>
+      hold.got === 'error' &&
+      hold.ends === 'return' &&
+      !hold.reportsError &&
+      !hold.recurses &&
+      !fallsBack(hold, holds),
+  );
+
+const swallowers = (holds: readonly Hold[]): Hold[] =>
+  survivors(holds).filter(({ failOpenEvent, retries }) => failOpenEvent && !retries);
+
+/** The refusals after which the code gives up. One that fails while it waits is an error like any other. */
+const finalRefusals = (holds: readonly Hold[]): Hold[] =>
+  holds.filter(
+    (hold) => hold.got === 'no' && !hold.retries && !hold.recurses && (!hold.failed || hold.catchesOwnError),
+  );
+
+/** The acquiring function may report either result after either reply, as when it sums those of a quorum. */
+export function losesReply(holds: readonly Hold[]): boolean {
+  const own = holds.filter(
+    ({ entry, acquire, failed }) => !failed && entry.name === locationOf(acquire).function,
+  );
+  const won = own.filter(({ got }) => got === 'yes');
+  const succeeds = ({ returnsTruthy }: Hold): boolean => returnsTruthy === true;
+  return (
+    !won.every(succeeds) &&
+    own.some(
+      (hold) => hold.got === 'no' && succeeds(hold) && won.some(({ result }) => result === hold.result),
+    )
+  );
+}
+
+/** An attempt that does a holder's work after an error. Takes the holds of one entry point. */
+export function proceeding(holds: readonly Hold[]): Proceeding | undefined {
+  const errors = swallowers(holds);
+  if (errors.length === 0 || ignoresRefusal(holds)) return undefined;
+  const won = holds.filter(({ got, failed, truncated }) => got === 'yes' && !failed && !truncated);
+  const work = holdersWork(won, holds);
+  const repeats = (hold: Hold, call: Work): boolean =>
+    hold.calls.some((one) => workId(one) === workId(call) || isSameCall(one, call));
+  const doesAny = (hold: Hold): boolean => work.some((call) => repeats(hold, call));
+  const hold = errors.find(doesAny);
+  const last = work.at(-1);
+  if (hold === undefined || last === undefined) return undefined;
+
+  const refused = finalRefusals(holds);
+  const isReleased = won.some(releases);
+  // If the analysis lost track of the reply, holders also take the branch that gives up.
+  const isTraced =
+    !holds.some(({ shallow, truncated }) => shallow || truncated) &&
+    won.every((one) => releases(one) || one.readsKey || repeats(one, last));
+  const done = work.filter((call) => errors.some((one) => repeats(one, call)));
+  const isOnlyForHolders = (call: Work): boolean =>
+    refused.length > 0 &&
+    !refused.some((one) => repeats(one, call)) &&
+    errors.some(({ works }) => works.has(workId(call)));
+  if (done.some(isOnlyForHolders)) return { hold, isSure: isTraced };
+  if (done.length < work.length)
+    // Without a refusal to compare with, a last call that both make may or may not be the protected work.
+    return refused.length === 0 && done.includes(last) ? { hold, isSure: false } : undefined;
+  const isSkipped = refused.some((one) => !doesAny(one));
+  if (!isReleased && !isSkipped && refused.length > 0) return undefined;
+  // A call that receives the result may check it.
+  const isUnaware = work.some((call) =>
+    errors.some(({ calls }) => calls.some((one) => isSameCall(one, call))),
+  );
+  return { hold, isSure: isTraced && isUnaware && (isReleased || isSkipped) };
+}
+
+const CLEANUP = /\b(close|quit|disconnect|cancel|(set|clear) (interval|timeout)|unref|return resource)\b/;
+
+/** A holder's calls before the release, without those that only maintain the lock or the connection. */
+function holdersWork(won: readonly Hold[], holds: readonly Hold[]): Work[] {
+  const whileWaiting = new Set(
+    holds.flatMap(({ got, retries, failed, works }) =>
+      got === 'no' && retries && !failed ? [...works] : [],
+    ),
+  );
+  const all = won
+    .toSorted((a, b) => b.calls.length - a.calls.length)
+    .flatMap(({ acquire, calls }) => {
+      const helpers = new Set(callStack(acquire).flatMap(({ scope }) => (scope.caller ? scope : [])));
+      return calls.filter(
+        (call) =>
+          !call.beside &&
+          !helpers.has(call.scope) &&
+          !whileWaiting.has(workId(call)) &&
+          !CLEANUP.test(words(call.name)),
+      );
+    });
+  const calls = groupBy(all, workId).map(([first]) => first);
+  const business = calls.filter((call) => {
+    const names = words(call.name, call.scope.caller && call.function);
+    return ![LOCK, RELEASE, RENEW].some((pattern) => pattern.test(names));
+  });
+  return business.length > 0 ? business : calls;
+}
+
+function isSameCall(one: Work, other: Work): boolean {
+  const written = ({ name, args = [] }: Work): string =>
+    `${name} ${args.map(({ value }) => `${identity(value)} ${truth(value)}`)}`;
+  return written(one) === written(other);
+}
+
+/** The doubt about an error whose consequences could not be traced. */
+export function noteOnError(holds: readonly Hold[], mayBeIgnored: MayBeIgnored): string | undefined {
+  if (losesReply(holds)) return undefined;
+  const contexts = groupBy(holds, ({ entry }) => entry);
+  if (contexts.some((own) => proceeding(own) !== undefined))
+    return 'after a Redis error the work may run without the lock; check how the result is used';
+  const traced = new Set(holds.flatMap(({ acquire }) => framesOf(acquire)));
+  const called = new Set(
+    holds.flatMap(({ acquire }) => callStack(acquire).flatMap(({ scope }) => (scope.caller ? scope.fn : []))),
+  );
+  const isOpen = (own: readonly [Hold, ...Hold[]]): boolean => {
+    const [{ entry }] = own;
+    const won = own.filter(({ got, failed }) => got === 'yes' && !failed);
+    const errors = swallowers(own).filter(({ result }) => !result.includes('{error}'));
+    // Only a function that leaves the lock to its caller has to tell it about the error.
+    const isAcquire = ACQUIRE.test(words(entry.name)) || won.some(({ result }) => !/^(null|)$/.test(result));
+    if (errors.length === 0 || won.some(releases) || !isAcquire) return false;
+    const refused = finalRefusals(own).filter(({ ends }) => ends === 'return');
+    const isLikeRefusal = (error: Hold): boolean =>
+      refused.some(
+        ({ result, returnsTruthy }) =>
+          result === error.result || (error.returnsTruthy === false && returnsTruthy === false),
+      );
+    return (!called.has(entry) && !errors.every(isLikeRefusal)) || mayBeIgnored(entry, traced);
+  };
+  return contexts.some(isOpen)
+    ? 'it hides a Redis error, and a caller that could not be traced may then work without the lock'
+    : undefined;
+}

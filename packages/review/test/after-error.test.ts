@@ -1,0 +1,154 @@
+/** A lock that hides a Redis error gets an all-clear only if its callers then stop. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test, vi } from 'vitest';
+import { scan } from '../src/scan.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+const root = mkdtempSync(join(tmpdir(), 'holdfast-after-error-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+async function verdictOn(extension: string, text: string): Promise<string> {
+  const file = join(mkdtempSync(join(root, 'project-')), `a.${extension}`);
+  writeFileSync(file, text);
+  const { inventory } = await scan([file]);
+  return inventory
+    .filter(({ status }) => status === 'judged')
+    .map(({ faults, note }) => faults.join() || (note ? 'doubt' : 'clear'))
+    .join();
+}
+
+const UNLOCK = `"if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"`;
+const SET = "await redis.set('lock:a', token, 'PX', 9000, 'NX')";
+const PAUSE = 'await new Promise((resolve) => setTimeout(resolve, 50));';
+const lock = (attempt: string, onError: string): string => `
+async function acquireLock(token) { try { ${attempt} } catch (error) { log.warn(error); return ${onError}; } }
+const releaseLock = (token) => redis.eval(${UNLOCK}, 1, 'lock:a', token);`;
+const caller = (body: string, acquire = 'acquireLock'): string =>
+  `export async function job(locks, id) { const token = uuid(); const got = await ${acquire}(token); ${body} }`;
+
+const WAITS = `for (;;) { if (${SET}) return token; ${PAUSE} }`;
+const TRIES = `return ${SET} ? token : null;`;
+const ENUM = `return ${SET} ? Got.Yes : Got.Busy;`;
+const RELEASE = 'finally { if (got) await releaseLock(token); }';
+const RELEASE_ENUM = 'finally { if (got === Got.Yes) await releaseLock(token); }';
+
+describe.each([
+  ['waits', WAITS],
+  ['waits until a deadline', `while (inTime()) { if (${SET}) return token; ${PAUSE} } return null;`],
+  ['throws at its deadline', `while (inTime()) { if (${SET}) return token; ${PAUSE} } throw new Busy();`],
+])('a lock that %s', (_, attempt) => {
+  test.for([
+    [`try { await pay(id); } ${RELEASE}`, 'fails-open'],
+    [`if (got) startHeartbeat(); try { await load(id); await pay(id); } ${RELEASE}`, 'fails-open'],
+    [`try { await pay(id, got); } ${RELEASE}`, 'doubt'],
+    [`countAttempt(); if (!got) return; try { await pay(id); } ${RELEASE}`, 'clear'],
+    [`if (!got) throw new Busy(); try { await pay(id); } ${RELEASE}`, 'clear'],
+  ] as const)('%s: %s', async ([body, verdict]) => {
+    expect(await verdictOn('js', lock(attempt, 'null') + caller(body))).toBe(verdict);
+  });
+});
+
+test.for([
+  [
+    'an enum',
+    ENUM,
+    'Got.Down',
+    `if (got === Got.Busy) return; try { pay(id); } ${RELEASE_ENUM}`,
+    'fails-open',
+  ],
+  ['an enum', ENUM, 'Got.Down', `if (got !== Got.Yes) return; try { pay(id); } ${RELEASE_ENUM}`, 'clear'],
+  ['a made-up token', WAITS, "'unavailable'", `if (!got) return; try { pay(id); } ${RELEASE}`, 'fails-open'],
+  [
+    'a value of its own',
+    TRIES,
+    'false',
+    `if (got === false) return pay(id); if (!got) return; try { pay(id); } ${RELEASE}`,
+    'fails-open',
+  ],
+  ['a refusal', TRIES, 'null', `try { if (got) pay(id); respond(); } ${RELEASE}`, 'clear'],
+] as const)('the error is %s: %#', async ([, attempt, onError, body, verdict]) => {
+  expect(await verdictOn('js', lock(attempt, onError) + caller(body))).toBe(verdict);
+});
+
+test.for([
+  [WAITS, 'null', 'doubt'],
+  [`while (!(${SET})) sleep(50);`, '', 'doubt'],
+  [ENUM, 'Got.Down', 'doubt'],
+  [TRIES, 'null', 'clear'],
+  [WAITS, 'error', 'clear'],
+] as const)(
+  'without a caller, an error has to look like a refusal: %#',
+  async ([attempt, onError, verdict]) => {
+    expect(await verdictOn('js', lock(attempt, onError))).toBe(verdict);
+  },
+);
+
+test.for([
+  [`try { pay(id); } finally { if (got) await locks.releaseLock(token); }`, 'doubt'],
+  ['if (!got) return; pay(id);', 'clear'],
+] as const)('a caller behind an interface: %s', async ([body, verdict]) => {
+  const other = 'class Other { acquireLock(token) { return token; } }';
+  expect(await verdictOn('js', lock(TRIES, 'null') + other + caller(body, 'locks.acquireLock'))).toBe(
+    verdict,
+  );
+});
+
+test.for([
+  ['got == Busy', 'fails-open'],
+  ['got != Taken', 'clear'],
+] as const)("Go's and Python's enums: stop if %s", async ([stop, verdict]) => {
+  const go = `package a
+const (
+  Taken Status = iota
+  Busy
+  Down
+)
+func acquireLock(ctx context.Context, token string) Status {
+  ok, err := rdb.SetNX(ctx, "lock:a", token, time.Minute).Result()
+  if err != nil { return Down }
+  if !ok { return Busy }
+  return Taken
+}
+func Job(ctx context.Context, token string) {
+  got := acquireLock(ctx, token)
+  if ${stop} { return }
+  defer rdb.Eval(ctx, ${UNLOCK}, []string{"lock:a"}, token)
+  pay()
+}
+`;
+  const python = `class Got(Enum):
+    Taken = auto()
+    Busy = auto()
+    Down = auto()
+def acquire_lock(token):
+    try:
+        return Got.Taken if redis.set("lock:a", token, nx=True, ex=9) else Got.Busy
+    except RedisError:
+        return Got.Down
+def job(token):
+    got = acquire_lock(token)
+    if ${stop.replace('= ', '= Got.')}:
+        return
+    pay()
+    redis.eval(${UNLOCK}, 1, "lock:a", token)
+`;
+  expect([await verdictOn('go', go), await verdictOn('py', python)]).toEqual([verdict, verdict]);
+});
+
+test('a quorum that counts an error as a refusal does not fail open', async () => {
+  const code = `export async function acquireLock(nodes, token) {
+  while (inTime()) {
+    const votes = await Promise.all(
+      nodes.map((redis) => redis.set('lock:a', token, 'PX', 9000, 'NX').then((ok) => (ok ? 1 : 0)).catch(() => 0)),
+    );
+    if (votes.reduce(sum, 0) >= majority) return true;
+    await Promise.all(nodes.map((redis) => redis.eval(${UNLOCK}, 1, 'lock:a', token)));
+    await delay(50);
+  }
+  return false;
+}
+export async function job(nodes) { if (await acquireLock(nodes, uuid())) pay(); }`;
+  expect(await verdictOn('js', code)).not.toContain('fails-open');
+});
