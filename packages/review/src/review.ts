@@ -12,6 +12,7 @@ import type { Source } from './files/load.ts';
 import { candidatesIn, scriptCandidate, textCandidates } from './inventory/candidates.ts';
 import { indirectCandidates } from './inventory/indirect.ts';
 import { withCandidates } from './inventory/inventory.ts';
+import { scriptsIn } from './inventory/scripts.ts';
 import { Sites } from './inventory/sites.ts';
 import { hasUncheckedCall } from './inventory/unchecked-calls.ts';
 import { unreadScripts } from './inventory/unread-scripts.ts';
@@ -19,6 +20,7 @@ import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { withMisreadReply } from './rules/misread-reply.ts';
 import type { Fn } from './syntax/code.ts';
+import { judgeUnsentScripts, withUntiedCommands } from './untied.ts';
 
 /** `onUnit` is called before each file is analysed. */
 export function review(project: Project, sources: readonly Source[], onUnit: () => void): Verdict[] {
@@ -68,11 +70,20 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     ...indirectCandidates(sites, candidates),
     ...unreadScripts(sites, symbols, traced),
   ];
-  const verdicts = judge(
+  const judged = judge(
     paths,
     (entry, keys) => interpreter.pathsInOutage(entry, keys),
     (fn, frames) => hasUncheckedCall(units, fn, frames),
   ).map((one) => withMisreadReply(withIgnoredOptions(one, candidates, sources), sources));
+  const verdicts = [
+    ...withUntiedCommands(judged, interpreter.untiedCalls),
+    // An interpreter of their own, so that they do not count as sent.
+    ...judgeUnsentScripts(
+      scriptsIn(units, luaFiles),
+      [...scriptSites.keys()],
+      new Interpreter(symbols, callGraph),
+    ),
+  ];
   return [
     ...withCandidates(verdicts, all, scriptSites, sites),
     ...[...interpreter.oversized].map(oversizedValue),

@@ -58,6 +58,7 @@ export async function scan(
   const { sources, lines, skipped, unreadLines, usesDjango } = await load(files, unsupported, (done) =>
     progress?.('reading', done, files.length),
   );
+  const byPath = new Map(sources.map((source) => [source.path, source]));
   let analysed = 0;
   // Analysed separately, so that a mock does not resolve a call in production code, and a test's cleanup is
   // not mistaken for a release.
@@ -65,10 +66,10 @@ export async function scan(
     .flatMap((group) =>
       reviewSources(group, usesDjango, () => progress?.('analysing', analysed++, sources.length)),
     )
+    .map((verdict) => unlessDisowned(verdict, byPath))
     .sort(byLocation);
   progress?.('analysing', sources.length, sources.length);
 
-  const byPath = new Map(sources.map((source) => [source.path, source]));
   const [findings, inTests, silenced]: [DetailedFinding[], DetailedFinding[], DetailedFinding[]] = [
     [],
     [],
@@ -137,6 +138,23 @@ function silenceFor(found: Violation, byPath: ReadonlyMap<string, Source>): Retu
   const at = ({ file, line }: Pick<Violation, 'file' | 'line'>) =>
     silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, found.fault);
   return at(found) ?? (found.forwardedAt && at(found.forwardedAt));
+}
+
+/** A comment that silences a possible lock outweighs a verdict that rests on the text alone. */
+function unlessDisowned(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
+  const { isUntied, file, line, note = '', ...rest } = verdict;
+  if (!isUntied || !silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, 'possible-lock')?.reason)
+    return verdict;
+  return {
+    ...rest,
+    file,
+    line,
+    status: 'not-understood',
+    reason: note,
+    priority: 'low',
+    violations: [],
+    latent: [],
+  };
 }
 
 /** Whoever silences `no-expiry` ends the lock in another way, so it can change hands after all. */

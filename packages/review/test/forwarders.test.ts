@@ -22,6 +22,9 @@ async function review(extension: string, ...texts: readonly string[]): Promise<s
     );
 }
 
+const UNTIED =
+  'no no-expiry it was judged by its arguments alone, since the call could not be traced to a client';
+
 /** The function's source, and how to call it if that is not `cmd(NAME, OPERANDS)`. */
 type Form = readonly [source: string, call?: string];
 interface Language {
@@ -156,9 +159,9 @@ describe.each(Object.entries(LANGUAGES))('%s', (extension, { file, forms }) => {
     },
   );
 
-  test('it is a possible lock if the function is not found', async () => {
+  test('it is judged by its arguments if the function is not found', async () => {
     expect(await review(extension, file(`cmd("SET", ${ENDLESS})`, 'cmd("DEL", "lock:close")', ''))).toEqual([
-      '2 possible',
+      `2 ${UNTIED}`,
     ]);
   });
 });
@@ -188,9 +191,9 @@ test.for([
     'the function uses HTTP',
     SET,
     'export const cmd = (...all) => fetch(REDIS_URL, { body: JSON.stringify(all) });',
-    'possible',
+    UNTIED,
   ],
-  ['the function only queues it', SET, 'export const cmd = (...all) => redisQueue.push(all);', 'possible'],
+  ['the function only queues it', SET, 'export const cmd = (...all) => redisQueue.push(all);', UNTIED],
   ['the command is one string', 'cmd("SET lock:" + id + " 1 NX")', '', 'possible'],
   ['the command is in a batch', `batch([\n["SET",\n${ENDLESS}]])`, '', 'possible'],
 ] as const)('%s', async ([, acquire, helper, verdict]) => {
@@ -209,6 +212,20 @@ test.for([
   "if (await cmd('SET', 'dedup:' + id, 1, 'NX', 'EX', 9)) work();",
 ])('%s is not a lock', async (code) => {
   expect(await review('js', `${FORWARDER}\nexport async function handle(id) { ${code} }`)).toEqual([]);
+});
+
+test('a function that adds an option and leads to no client leaves a possible lock', async () => {
+  const helper = "const cmd = (...all) => fetch(REDIS_URL, { body: JSON.stringify([...all, 'EX', 9]) });";
+  expect(await review('js', js(SET, 'cmd("DEL", "lock:close")', helper))).toEqual(['2 possible']);
+});
+
+test('a lock that leads to no client has likely findings, unless it is silenced as a possible lock', async () => {
+  const path = join(root, 'untied.js');
+  const code = js(SET, 'cmd("DEL", "lock:close")', '');
+  writeFileSync(path, code);
+  expect((await scan([path])).findings).toMatchObject([{ fault: 'no-expiry', sure: 'likely' }]);
+  writeFileSync(path, code.replace('\n', '\n// holdfast-ignore possible-lock: a job clears it\n'));
+  expect(await scan([path])).toMatchObject({ findings: [], inventory: [{ silenced: 'a job clears it' }] });
 });
 
 test('a command that is built in steps is a possible lock', async () => {

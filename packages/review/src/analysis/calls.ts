@@ -28,6 +28,7 @@ import { type Script, scriptArguments, scriptOf } from './script.ts';
 import { familyOf } from './symbols.ts';
 import { successAfterError } from './tries.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from './value.ts';
+import { mentionsOption } from './verbatim.ts';
 import { CALLBACK } from './work.ts';
 
 const RUNS =
@@ -86,7 +87,8 @@ function callWith(invocation: Invocation): Outcome[] {
   const alias = symbols.alias(call.name, scope.unit);
   const held = alias === undefined ? calleeValue(interpreter, call, of, state, scope) : undefined;
   if (isRoute(args)) return on(unknown('route'), state);
-  const local = stringBuilderCall(invocation) ?? (held && valueCall(invocation, held));
+  const local =
+    spelledCall(invocation, held) ?? stringBuilderCall(invocation) ?? (held && valueCall(invocation, held));
   if (local !== undefined) return local;
 
   const own = alias === undefined ? resolveCallee(symbols, call, of, scope) : undefined;
@@ -120,6 +122,21 @@ function runScript({ interpreter, call, args, state, scope }: Invocation, script
   );
   const sent = interpreter.sender.script(script, scriptArguments(operands, script), state, scope, call.line);
   return withCallback(interpreter, sent, args, scope, call.line);
+}
+
+/** `gateway.dispatch('SET', key, token, 'NX')`, if following it would not lead to a client. */
+function spelledCall(invocation: Invocation, held: Value | undefined): Attempt {
+  const { interpreter, call, of, args, scope } = invocation;
+  const { symbols, callGraph } = interpreter;
+  if (call.spells === undefined || spellsEval(call)) return undefined;
+  const fn = held?.is === 'function' ? held.fn : resolveCallee(symbols, call, of, scope)?.fn;
+  if (fn && (fn.forwards || callGraph.sends(fn) || mentionsOption(fn))) return undefined;
+  if (symbols.functions(call.name, scope.unit).some(({ forwards }) => forwards?.verbatim === false))
+    return undefined;
+  const command = commandOf('call', undefined, commandWords(args, { takesRest: !fn }), scope.unit.language);
+  if (command === undefined) return undefined;
+  interpreter.untiedCalls.add(`${scope.unit.path}:${call.line}`);
+  return send(invocation, command);
 }
 
 /** `builder.append(text)` */

@@ -57,7 +57,9 @@ export class Interpreter {
   /** For each file in which a value exceeded the size limit, a line on which it did. */
   readonly oversized = new Map<string, number>();
   /** The calls that look like commands, but go to a store other than Redis. */
-  readonly otherStoreCalls = new Set<Call>();
+  readonly otherStoreCalls: Set<Call> = new Set();
+  /** `file:line` of the commands that were read from a call that does not lead to a client. */
+  readonly untiedCalls = new Set<string>();
   /** How each entry point was started. */
   readonly #starts = new Map<Fn, readonly [Scope, State]>();
   #steps = 0;

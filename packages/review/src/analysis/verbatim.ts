@@ -8,6 +8,9 @@ const OPTION = /^(nx|[ep]x(at)?|p?expire(at)?)$/i;
 /** Methods that add or remove items. */
 const EDITS = /^(array_)?(push|append|extend|insert|add|update|splice|pop|remove|filter)$/i;
 
+/** Whether the function may add an option such as `EX` to the commands that it is given. */
+export const mentionsOption = ({ body }: Fn): boolean => namesIn(body).some((name) => OPTION.test(name));
+
 /** Whether `calls` pass on the whole command that starts at the parameter `first`, and nothing more. */
 export function isVerbatim(fn: Fn, first: number, calls: readonly Call[], symbols: SymbolTable): boolean {
   const parameters = fn.parameters.slice(first);

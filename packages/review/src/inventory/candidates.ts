@@ -168,7 +168,7 @@ function loweredKeys({ functions, language }: Unit): Set<string> {
   );
 }
 
-function literalsOf(code: Code): string[] {
+export function literalsOf(code: Code): string[] {
   if (code.is === 'constant') return typeof code.value === 'string' ? [code.value] : [];
   if (code.is === 'list')
     return code.items.every(({ is }) => is === 'constant') ? code.items.flatMap(literalsOf) : [];

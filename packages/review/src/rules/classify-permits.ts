@@ -1,6 +1,7 @@
 /** Decides whether a counter or a collection holds permits, or data such as a balance, members or a gauge. */
 import { basename } from 'node:path';
 import type { Event } from '../analysis/event.ts';
+import { isScriptKey } from '../analysis/script-entry.ts';
 import { familyOf } from '../analysis/symbols.ts';
 import { identity, pattern, truth } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
@@ -30,7 +31,7 @@ export function onKeyOf(site: Site): (event: Event) => boolean {
   const { file, scope } = locationOf(site[0].change);
   return (event) =>
     keys.some((key) => sameKey(key, event.key)) &&
-    (hasLiteral(event.key)
+    (hasLiteral(event.key) || isScriptKey(event.key)
       ? familyOf(locationOf(event).scope.unit) === familyOf(scope.unit)
       : locationOf(event).file === file);
 }

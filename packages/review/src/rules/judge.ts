@@ -29,6 +29,8 @@ export type Verdict = Classification & {
   readonly note?: string;
   /** What to check, if a client's quirk makes the timeout unknown. */
   readonly check?: string | undefined;
+  /** No call ties it to a client, so it would otherwise be a possible lock. */
+  readonly isUntied?: true;
   /** For a possible lock. */
   readonly priority?: Priority;
   readonly expiry?: Expiry | undefined;

@@ -97,7 +97,7 @@ export function locationId(event: Event): string {
 /** `file:line` of each frame of the event's call stack. */
 export function framesOf(event: Event): string[] {
   return callStack(event)
-    .filter(({ scope }) => scope.unit.language !== 'lua')
+    .filter(({ scope }) => scope.unit.language !== 'lua' || scope.caller === undefined)
     .map(({ scope, line }) => `${scope.unit.path}:${line}`);
 }
 

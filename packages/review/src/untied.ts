@@ -1,0 +1,75 @@
+/** Locks that no call ties to a Redis client. They are judged by their text, and never get an all-clear. */
+import { basename } from 'node:path';
+import type { Interpreter, Path } from './analysis/interpreter.ts';
+import { scriptEntry, subjectOf } from './analysis/script-entry.ts';
+import { scriptCandidate } from './inventory/candidates.ts';
+import type { NamedScript } from './inventory/scripts.ts';
+import { groupBy } from './multimap.ts';
+import { judge, type Verdict } from './rules/judge.ts';
+import { isChange } from './rules/permit-use.ts';
+import { NOT_A_LOCK, words } from './vocabulary.ts';
+
+const COMMAND_NOTE = 'it was judged by its arguments alone, since the call could not be traced to a client';
+const SCRIPT_NOTE = 'it was judged by its script alone, since no call that runs the script was found';
+
+/** If it does not show a lock, its candidate is triaged like any other that was not traced. */
+function untied(verdict: Verdict, note: string): Verdict[] {
+  return verdict.status === 'judged' ? [{ ...verdict, sure: 'likely', note, isUntied: true }] : [];
+}
+
+/** For `untiedCalls`, see `Interpreter`. */
+export function withUntiedCommands(
+  verdicts: readonly Verdict[],
+  untiedCalls: ReadonlySet<string>,
+): Verdict[] {
+  return verdicts.flatMap((verdict) =>
+    untiedCalls.has(`${verdict.file}:${verdict.line}`) ? untied(verdict, COMMAND_NOTE) : verdict,
+  );
+}
+
+/** The verdicts on the scripts whose text is not among `sent`. */
+export function judgeUnsentScripts(
+  scripts: readonly NamedScript[],
+  sent: readonly string[],
+  interpreter: Interpreter,
+): Verdict[] {
+  const unsent = scripts.filter(
+    ({ literals }) => !sent.some((source) => literals.every((part) => source.includes(part))),
+  );
+  return groupBy(unsent, subjectOf).flatMap((related, subject) => {
+    if (related.every((script) => firstWriteOf(script) === undefined)) return [];
+    const paths = related.flatMap((script) => {
+      const line = script.line - 1 + (firstWriteOf(script) ?? firstRemovalOf(script));
+      const entry = scriptEntry(script, line, subject, interpreter.names);
+      return entry ? interpreter.paths(entry) : [];
+    });
+    return judge(
+      paths,
+      () => [],
+      () => false,
+    )
+      .filter((verdict) => !mayLimitRate(verdict, paths))
+      .flatMap((verdict) => untied({ ...verdict, key: '{…}' }, SCRIPT_NOTE));
+  });
+}
+
+const firstWriteOf = ({ file, literals, name }: NamedScript): number | undefined =>
+  scriptCandidate(file, literals.join(''), name)[0]?.line;
+
+function firstRemovalOf({ literals }: NamedScript): number {
+  const lines = literals.join('').split('\n');
+  return (
+    1 +
+    Math.max(
+      0,
+      lines.findIndex((line) => /['"](h?del|unlink|p?expire)/i.test(line)),
+    )
+  );
+}
+
+/** A rate limit also acquires permits, but never returns them. */
+function mayLimitRate({ kind, key, function: name, file }: Verdict, paths: readonly Path[]): boolean {
+  if (kind !== 'semaphore' || /semaphor|concurren/.test(words(name, basename(file)))) return false;
+  const changes = paths.flatMap(({ events }) => events.filter(isChange)).filter((one) => one.key === key);
+  return NOT_A_LOCK.test(words(name, basename(file))) || groupBy(changes, ({ what }) => what).length < 2;
+}
