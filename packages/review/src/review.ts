@@ -4,6 +4,7 @@
 
 import { basename } from 'node:path';
 import { CallGraph } from './analysis/call-graph.ts';
+import { decoratedPaths } from './analysis/decorators.ts';
 import { Interpreter, type Path } from './analysis/interpreter.ts';
 import { markSpelledCommands } from './analysis/spelled-commands.ts';
 import { type Project, SymbolTable } from './analysis/symbols.ts';
@@ -44,13 +45,9 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
         !candidates.some((one) => one.file === unit.path && one.function === fn.name)
       )
         continue;
-      if (callGraph.isEntryPoint(fn))
-        paths.push(
-          ...interpreter
-            .paths(fn)
-            .filter(({ events }) => events.some(({ key, what }) => key !== '' || what === 'offline')),
-        );
+      if (callGraph.isEntryPoint(fn)) paths.push(...interpreter.paths(fn).filter(concernsKey));
     }
+    paths.push(...decoratedPaths(unit, interpreter).filter(concernsKey));
   }
   const textual = sources.flatMap(({ path, text }) => textCandidates(path, text));
   const missed = textual.filter(
@@ -89,6 +86,9 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     ...[...interpreter.oversized].map(oversizedValue),
   ];
 }
+
+const concernsKey = ({ events }: Path): boolean =>
+  events.some(({ key, what }) => key !== '' || what === 'offline');
 
 function oversizedValue([file, line]: readonly [string, number]): Verdict {
   return {

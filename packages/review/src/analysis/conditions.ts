@@ -67,7 +67,8 @@ function both(
     }
     return tested(interpreter, code.left, value, next, scope).flatMap((one) => {
       const decides = (truth(one.value) === true) === (code.op === '||');
-      if (decides) return [{ ...one, value: asTest ? one.value : value }];
+      const kept = code.op === '||' ? withAmount(value, 'positive') : value;
+      if (decides) return [{ ...one, value: asTest ? one.value : kept }];
       return asTest
         ? test(interpreter, code.right, one.state, scope)
         : interpreter.run(code.right, one.state, scope);

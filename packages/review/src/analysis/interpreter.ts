@@ -323,7 +323,7 @@ export class Interpreter {
     const values = this.tries
       .isolated(() => this.run(code, state, scope))
       .filter(({ how }) => how === 'on')
-      .map((one) => one.value);
+      .map((one) => checked(one.value, one.state));
     const value = either(values, values.length > 0 ? `line ${code.line}` : 'value');
     this.#steps = steps;
     return value;

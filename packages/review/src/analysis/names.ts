@@ -6,6 +6,7 @@ import { amountOf, amountOfType, weakest, withAmount, withDefault } from './amou
 import { methodOf } from './callee.ts';
 import { call } from './calls.ts';
 import { COLLECTION } from './command.ts';
+import { derivationOf, omittedDefault } from './constructors.ts';
 import type { Interpreter } from './interpreter.ts';
 import { entry, memberOf, part } from './operators.ts';
 import { isSettingsType, originOf, withOrigin } from './origin.ts';
@@ -108,7 +109,13 @@ export class Names {
    * An initial value such as `null` or `false` says nothing about a variable that is reassigned elsewhere.
    */
   #initial(name: string, value: Value | undefined, unit: Unit, owner?: Scope['class']): Value | undefined {
-    const assigned = this.#interpreter.symbols.assignments(name, unit);
+    const all = this.#interpreter.symbols.assignments(name, unit);
+    // The initial value of a duration already accounts for what the constructor assigns.
+    const isInitial = (code: Code): boolean =>
+      code === owner?.fields.get(name) ||
+      (owner !== undefined && derivationOf(owner, name)?.assigned.has(code) === true);
+    const assigned =
+      value !== undefined && DURATION.test(name) ? all.filter((code) => !isInitial(code)) : all;
     const values = (codes: readonly Code[]): Value[] => codes.map((code) => this.constant(code, unit, owner));
     const open = unknown(owner ? `self.${name}` : name);
     if (value?.is === 'unknown' ? value.amount : value?.is === 'constant' && Number(value.value) > 0) {
@@ -276,7 +283,24 @@ export class Names {
     if (type !== undefined && COLLECTION.test(type))
       return { is: 'made', name: type, args: [], line: owner.line };
     const unit = this.#interpreter.symbols.unitOf(owner) ?? scope.unit;
-    const self = scope.self?.is === 'instance' && scope.self.class === owner ? scope.self : undefined;
+    const instance = scope.self?.is === 'instance' ? scope.self : undefined;
+    // A subclass without a constructor passes its arguments on.
+    const inherits =
+      DURATION.test(name) &&
+      !instance?.class.setUp &&
+      instance?.class.parameters.length === 0 &&
+      instance.class.parents.includes(owner.name);
+    const self = instance?.class === owner || inherits ? instance : undefined;
+    const derivation = derivationOf(owner, name);
+    if (derivation !== undefined && !this.#making.has(derivation.code)) {
+      const value = this.constant(derivation.code, unit, owner, self);
+      return this.#initial(
+        name,
+        value.is === 'unknown' ? { ...value, name: `self.${name}` } : value,
+        unit,
+        owner,
+      );
+    }
     const code = owner.fields.get(name);
     const at = owner.parameters.findIndex((one) => one.name === (code?.is === 'name' ? code.name : name));
     const parameter = owner.parameters[at];
@@ -289,10 +313,16 @@ export class Names {
     if (code !== undefined && (code.is !== 'name' || at < 0))
       return this.#initial(name, this.constant(code, unit, owner, self), unit, owner);
     if (parameter !== undefined) {
-      const value = this.argument({ ...parameter, name: `self.${name}` }, unit, owner);
+      const value = this.#omitted({ ...parameter, name: `self.${name}` }, unit, owner, self);
       return DURATION.test(name) ? this.#initial(name, value, unit, owner) : value;
     }
     return type === undefined ? undefined : this.#initial(name, undefined, unit, owner);
+  }
+
+  /** The value of a constructor's parameter for which `self`, if it is known, has no argument. */
+  #omitted(parameter: Parameter, unit: Unit, owner: Class | undefined, self: Value | undefined): Value {
+    const byDefault = self?.is === 'instance' ? omittedDefault(parameter, self.args) : undefined;
+    return byDefault ? this.constant(byDefault, unit, owner) : this.argument(parameter, unit, owner);
   }
 
   /** Evaluates a constant once, without side effects. */
@@ -318,7 +348,7 @@ export class Names {
         this.bind(
           one,
           (given.find((arg) => arg.name === one.name) ?? given.filter((arg) => !arg.name)[i])?.value ??
-            this.argument(one, unit, owner),
+            this.#omitted(one, unit, owner, self),
           now,
           scope,
         ),

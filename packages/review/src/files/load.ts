@@ -4,6 +4,7 @@ import { LUA } from '../analysis/script.ts';
 import { groupBy, push } from '../multimap.ts';
 import type { Unit } from '../syntax/code.ts';
 import { parse, prepare } from '../syntax/parse.ts';
+import { definesFunction } from '../syntax/walk.ts';
 import { LOCK_KEY, REDIS, words } from '../vocabulary.ts';
 import type { SourceFile } from './find.ts';
 import { isGenerated, isMinified } from './foreign.ts';
@@ -63,6 +64,17 @@ function concernsLock(part: string, file: string): boolean {
   return REDIS.test(file) && (sends || LOCK_KEY.test(words(part)) || /acquire|unlock/i.test(part));
 }
 
+const DECORATOR = /^[ \t]*@(?:\w+\.)*(\w+)/gm;
+
+/** The names of the functions and classes that may be decorators. */
+function decoratorsIn(sources: readonly Source[]): Set<string> {
+  const definitions = sources.flatMap(({ unit }) => [
+    ...(unit?.functions.filter(({ body }) => definesFunction(body)) ?? []),
+    ...(unit?.classes.filter(({ methods }) => methods.has('__call__')) ?? []),
+  ]);
+  return new Set(definitions.map(({ name }) => name));
+}
+
 export async function load(
   files: readonly SourceFile[],
   unsupported: readonly string[],
@@ -75,6 +87,8 @@ export async function load(
     push(skipped, reason, path);
     unreadLines.set(path, [firstLockLine(text)]);
   };
+  // Such a file may take a lock through a decorator, without a word about it.
+  const decorated: { file: SourceFile; text: string; names: string[] }[] = [];
   let lines = 0;
   let usesDjango = false;
   await prepare('lua');
@@ -105,7 +119,14 @@ export async function load(
       ACQUIRES.test(text)
     )
       sources.push(await parsed(file, text));
+    else if (file.context === undefined && /^(python|typescript|javascript|tsx)$/.test(file.language)) {
+      const names = [...text.matchAll(DECORATOR)].map(([, name = '']) => name);
+      if (names.length > 0) decorated.push({ file, text, names });
+    }
   }
+  const lockers = decoratorsIn(sources.filter(({ text }) => ACQUIRES.test(text) || LOCK_CALL.test(text)));
+  for (const { file, text, names } of decorated)
+    if (names.some((name) => lockers.has(name))) sources.push(await parsed(file, text));
   for (const path of unsupported) {
     const read = await readSource(path);
     if ('text' in read && !isGenerated(path, read.text) && mayLock(read.text))

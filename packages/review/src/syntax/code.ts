@@ -109,6 +109,8 @@ export interface Fn {
   readonly unit: Unit;
   /** Decorators and annotations: `@contextmanager`, `@Scheduled`. */
   readonly decorators: readonly string[];
+  /** The same as expressions, in Python and JavaScript, where a decorator is a function that may take a lock. */
+  readonly decoratedBy?: readonly Code[];
   /** Set by `markForwarder` if it hands a command from its arguments to a Redis client. */
   forwards?: {
     /** Its calls of the client. There are none if it goes through another forwarder. */
@@ -130,6 +132,8 @@ export interface Class {
   readonly methods: Map<string, Fn>;
   /** The constructor's parameters. */
   parameters: readonly Parameter[];
+  /** The constructor's body. */
+  setUp?: Code;
 }
 
 export type Language =

@@ -11,6 +11,7 @@ interface NewFunction {
   readonly parameters: readonly Parameter[];
   readonly body: Tree | undefined;
   readonly decorators?: readonly string[];
+  readonly decoratedBy?: readonly Code[];
   /** Marks a constructor, whose assignments initialise the fields. */
   readonly constructs?: boolean;
   /** The receiver type of a method declared outside its class (Go). */
@@ -78,14 +79,23 @@ export class Reader {
     const body = this.code(declared.body);
     this.#depth--;
     this.#owner = outer;
-    const { name, line, parameters, decorators = [] } = declared;
-    const fn: Fn = { name, line, parameters, body, decorators, unit: this.unit, ...(owner && { owner }) };
+    const { name, line, parameters, decorators = [], decoratedBy = [] } = declared;
+    const fn: Fn = {
+      name,
+      line,
+      parameters,
+      body,
+      decorators,
+      decoratedBy,
+      unit: this.unit,
+      ...(owner && { owner }),
+    };
     if (this.#depth === 0 || declared.owner !== undefined) {
       this.unit.functions.push(fn);
       if (owner !== undefined && !owner.methods.has(name)) owner.methods.set(name, fn);
     } else if (name !== '') this.unit.nested.push(fn);
     if (declared.constructs && owner !== undefined) {
-      if (parameters.length >= owner.parameters.length) owner.parameters = parameters;
+      if (parameters.length >= owner.parameters.length) [owner.parameters, owner.setUp] = [parameters, body];
       fieldsFrom(body, owner);
     }
     return { is: 'function', fn, line };

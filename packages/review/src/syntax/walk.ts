@@ -6,6 +6,11 @@ export function walk(code: Code, visit: (code: Code) => void): void {
   for (const part of parts(code)) walk(part, visit);
 }
 
+/** Whether it defines a function, as a decorator does. */
+export function definesFunction(code: Code): boolean {
+  return code.is === 'function' || parts(code).some(definesFunction);
+}
+
 export function parts(code: Code): readonly Code[] {
   return all(code).filter((part): part is Code => part !== undefined);
 }

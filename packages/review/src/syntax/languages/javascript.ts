@@ -89,6 +89,9 @@ const fn = (tree: Tree, reader: Reader) => {
     body,
     constructs: name === 'constructor',
     decorators: child(tree, 'get') ? ['property'] : [],
+    decoratedBy: tree.children
+      .filter(({ type }) => type === 'decorator')
+      .map((one) => reader.code(named(one)[0])),
   };
 };
 
@@ -112,7 +115,15 @@ const classRule: Rule = (tree, reader) => {
   const body = field(tree, 'body');
   const parents = reader.text(child(tree, 'class_heritage')).match(/\w+/g) ?? [];
   return reader.class(reader.text(field(tree, 'name')), tree.line, { parents }, () => {
-    for (const part of body?.children ?? []) reader.code(part);
+    // TypeScript's grammar puts a method's decorators before it, and JavaScript's inside it.
+    let decorators: Tree[] = [];
+    for (const part of body ? named(body) : []) {
+      if (part.type === 'decorator') decorators.push(part);
+      else {
+        reader.code({ ...part, children: [...decorators, ...part.children] });
+        decorators = [];
+      }
+    }
   });
 };
 

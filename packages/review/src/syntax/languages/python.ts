@@ -40,7 +40,7 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
     });
 }
 
-const define = (tree: Tree, reader: Reader, decorators: readonly string[]): Code => {
+const define = (tree: Tree, reader: Reader, decorators: readonly Tree[]): Code => {
   const name = reader.text(field(tree, 'name'));
   const all = parameters(field(tree, 'parameters'), reader);
   const isMethod = /^(self|cls)$/.test(all[0]?.name ?? '');
@@ -49,16 +49,15 @@ const define = (tree: Tree, reader: Reader, decorators: readonly string[]): Code
     line: tree.line,
     parameters: isMethod ? all.slice(1) : all,
     body: field(tree, 'body'),
-    decorators,
+    decorators: decorators.map((one) => reader.text(one).slice(1)),
+    decoratedBy: decorators.map((one) => reader.code(named(one)[0])),
     constructs: name === '__init__',
   });
 };
 
 const decorated: Rule = (tree, reader) => {
   const what = field(tree, 'definition');
-  const decorators = tree.children
-    .filter(({ type }) => type === 'decorator')
-    .map((one) => reader.text(one).slice(1));
+  const decorators = tree.children.filter(({ type }) => type === 'decorator');
   return what?.type === 'function_definition' ? define(what, reader, decorators) : reader.code(what);
 };
 
