@@ -21,7 +21,7 @@ test.each(['With ioredis', 'With node-redis'])(
   'the program "%s" runs while a node is down',
   async (heading) => {
     await using nodes = await Nodes.start();
-    await nodes.server(0).kill();
+    await nodes.server(0).kill9();
     const env = { ...process.env, REDIS_URLS: nodes.servers.map(({ url }) => url).join() };
     const args = ['--input-type=module', '--eval', codeUnder('guides/redlock.md', heading)];
     const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
@@ -76,7 +76,7 @@ describe.each([
     }
     expect(most).toBeLessThanOrEqual(limit);
     // In a quorum, the server that both instances have used is now needed for a majority.
-    await nodes.server(2).kill();
+    await nodes.server(2).kill9();
     expect(await to.use(() => 'served')).toBe('served');
   });
 });
