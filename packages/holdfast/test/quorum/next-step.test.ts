@@ -72,7 +72,9 @@ describe('a semaphore', () => {
     ['an old holder with a bare majority and a node down', [MINE, OLD, DOWN], ['held', 'held', 'held']],
   ])('tells a try, a new waiter and a queued one what %s means', (_, votes, kinds) => {
     const replies = votes.map((vote) => reply(vote));
-    const outcomes = CALLERS.map((caller) => slotsOutcome(replies, { permits: 1, ...caller } as SlotsBallot));
+    const outcomes = CALLERS.map((caller) =>
+      slotsOutcome(replies, { permits: 1, ...caller } as unknown as SlotsBallot),
+    );
     expect(outcomes.map(({ kind }) => kind)).toEqual(kinds);
   });
 
