@@ -1,5 +1,6 @@
 /** Builders for synthetic histories. Times are in ms. */
 import type { HistoryEvent } from '../../testkit/src/index.ts';
+import { WORKING_COPY } from '../src/builds.ts';
 import { type Evidence, evidenceOf } from '../src/check/evidence.ts';
 
 type Fields = Record<string, unknown>;
@@ -26,7 +27,7 @@ export interface LeaseSpec {
   readonly queued?: number;
   readonly pid?: number;
   readonly permits?: number;
-  readonly library?: string | undefined;
+  readonly version?: string;
 }
 
 /** The events of one lease of lock `a`, from request to release. */
@@ -42,14 +43,14 @@ export function lease(one: LeaseSpec): HistoryEvent[] {
     queued,
     pid = 1,
     permits = 1,
+    version = WORKING_COPY,
   } = one;
   const mine = { id, pid };
   return [
-    event(requestedAt, 'ask', { ...mine, name: 'a', mode: 'wait', permits }),
+    event(requestedAt, 'ask', { ...mine, name: 'a', mode: 'wait', permits, version }),
     ...(queued === undefined ? [] : [event(queued, 'queued', mine)]),
     event(got, 'got', {
       ...mine,
-      library: one.library,
       token,
       slots: [[0, token]],
       until: ns(got + validMs),

@@ -26,10 +26,10 @@ export function conservation({ entries, balances }: Books): Violation[] {
 export function agreement({ transfers }: Evidence, { entries }: Books): Violation[] {
   const entriesOf = groupBy(entries, ({ id }) => id);
   return transfers.flatMap((transfer) => {
-    const { id, method, library, runs, outcome } = transfer;
+    const { id, method, version, runs, outcome } = transfer;
     const applied = entriesOf.get(id)?.length ?? 0;
     if (runs <= 1 && possibleApplications(transfer).includes(applied)) return [];
-    const what = `${method} ${id}${library === undefined ? '' : ` of ${library}`}`;
+    const what = `${method} ${id} (${version})`;
     const text = `${what} ran ${runs} times and was applied ${applied} times; outcome: ${outcome ?? 'none'}`;
     return [{ check: 'C12', text }];
   });

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Exit, startWorker, type Worker } from '@holdfast/testkit';
+import type { ReleasedBuild } from '../builds.ts';
 import { derived } from '../random.ts';
 import { type ClientKind, clientsFor, type Topology } from '../topology.ts';
 import type { Spike, WorkerSettings } from '../worker/settings.ts';
@@ -31,8 +32,8 @@ export interface PoolOptions {
   readonly resource: string;
   readonly seed: number;
   readonly env?: (worker: number) => Record<string, string>;
-  /** The module of an earlier version of the library, for some of the workers. */
-  readonly libraryOf?: ((worker: number) => string | undefined) | undefined;
+  /** An earlier version of the library, for some of the workers. */
+  readonly libraryOf?: ((worker: number) => ReleasedBuild | undefined) | undefined;
   /** True for a broken lock, which may keep its process alive, so the process is killed at the end. */
   readonly isControl: boolean;
 }

@@ -76,7 +76,7 @@ async function control(context: Context): Promise<Outcome> {
   return await runControl(
     {
       what: 'control: a lock of version 1.2.0',
-      plan: { ...PLAN, libraryOf: () => old.module },
+      plan: { ...PLAN, libraryOf: () => ({ version: '1.2.0', module: old.module }) },
       testbed: testbedOf(1),
       of: 'a collapse (C13)',
       found: ({ violations }) => violations.filter(({ check }) => check === 'C13').length,

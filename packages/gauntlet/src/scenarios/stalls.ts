@@ -69,7 +69,7 @@ async function control(context: Context): Promise<Outcome> {
       ...SHORT,
       durationMs: 6_000,
       planned: { stallRequests: 2 },
-      libraryOf: () => old.module,
+      libraryOf: () => ({ version: '1.0.0', module: old.module }) as const,
       isControl: true,
     },
     testbed: { proxiedWorkers: WORKERS },

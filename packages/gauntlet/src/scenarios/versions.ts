@@ -1,20 +1,24 @@
 /**
- * A permanent rolling deployment: every released version and the working copy contend for the same locks
+ * A permanent rolling deployment: three released versions and the working copy contend for the same locks
  * under faults.
  */
 import { RELEASES, releaseOf, whyMissing } from '@holdfast/testkit';
 import { accountsOf, type Books, WALLETS } from '../books.ts';
+import { type ReleasedBuild, type ReleasedVersion, type Version, WORKING_COPY } from '../builds.ts';
 import type { Evidence } from '../check/evidence.ts';
 import { groupBy } from '../check/group-by.ts';
 import type { FaultName } from '../faults/index.ts';
 import { startTestbed, type TestbedOptions } from '../harness/testbed.ts';
 import { type Result, runTrial, type TrialPlan } from '../harness/trial.ts';
+import { seeded } from '../random.ts';
 import { SPIKES } from './overload.ts';
 import { areEnough, type Hits, type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 import { TRANSFERS } from './transfers.ts';
 
 const ALLOWED_ERRORS = ['ConnectionError', 'AcquireTimeoutError', 'QuorumError'];
-const [WORKERS, CALLERS] = [2 * (Object.keys(RELEASES).length + 1), 3];
+/** Two workers for each of the four versions. */
+const WORKERS = 8;
+const CALLERS = 3;
 const WORKLOAD = {
   workers: WORKERS,
   callers: CALLERS,
@@ -84,17 +88,19 @@ const parts: readonly Part[] = [
   },
 ];
 
-const VERSIONS = [...Object.keys(RELEASES), 'working copy'];
 /** Each version must get this many leases directly after each other version, or they have not contended. */
 const MIN_SUCCESSIONS = 3;
 
-/** The module of each of `VERSIONS`; `undefined` for the working copy. */
-type Modules = readonly (string | undefined)[];
+/** The oldest release, one that the seed chooses, and the last. `deployment/` tests every release. */
+export function releasesFor(seed: number): ReleasedVersion[] {
+  const all = Object.keys(RELEASES) as ReleasedVersion[];
+  return [...all.slice(0, 1), seeded(seed).pick(all.slice(1, -1)), ...all.slice(-1)];
+}
 
 type Observed = Pick<Result, 'evidence' | 'books'>;
 
 /** For each name, who held it, in order. */
-function holdersOf({ evidence, books }: Observed): { readonly library: string | undefined }[][] {
+function holdersOf({ evidence, books }: Observed): { readonly version: Version }[][] {
   if (books === undefined) return [...groupBy(evidence.leases, ({ name }) => name).values()];
   const transfers = new Map(evidence.transfers.map((one) => [one.id, one]));
   return WALLETS.map((wallet) =>
@@ -104,39 +110,40 @@ function holdersOf({ evidence, books }: Observed): { readonly library: string | 
   );
 }
 
-function successions(result: Observed, modules: Modules): Hits[] {
+function successions(result: Observed, builds: readonly ReleasedBuild[]): Hits[] {
+  const versions = [...builds.map(({ version }) => version), WORKING_COPY];
   const pairs = holdersOf(result).flatMap((all) =>
-    all
-      .slice(1)
-      .map((next, i) => [all[i]?.library, next.library].map((one) => VERSIONS[modules.indexOf(one)])),
+    all.slice(1).map((next, i) => [all[i]?.version, next.version]),
   );
-  return VERSIONS.flatMap((from) =>
-    VERSIONS.filter((to) => to !== from).map((to) => ({
-      fault: `lease passed from ${from} to ${to}`,
-      hits: pairs.filter((pair) => pair[0] === from && pair[1] === to).length,
-      wanted: MIN_SUCCESSIONS,
-    })),
+  return versions.flatMap((from) =>
+    versions
+      .filter((to) => to !== from)
+      .map((to) => ({
+        fault: `lease passed from ${from} to ${to}`,
+        hits: pairs.filter((pair) => pair[0] === from && pair[1] === to).length,
+        wanted: MIN_SUCCESSIONS,
+      })),
   );
 }
 
 async function run(
   { what, testbed, planned, ...subject }: Part,
-  modules: Modules,
+  builds: readonly ReleasedBuild[],
   seed: number,
 ): Promise<Outcome> {
   await using servers = await startTestbed(testbed);
-  // Two workers per version. Workers take the clients in turn, so the reversal gives each version two clients.
-  const libraries = [...modules, ...modules.toReversed()];
-  const libraryOf = (worker: number) => libraries[worker % libraries.length];
+  // Workers take the clients in turn, so the reversal gives each version two clients.
+  const libraries = [...builds, undefined, undefined, ...builds.toReversed()];
+  const libraryOf = (worker: number) => libraries[worker];
   const isEnough = (evidence: Evidence, books: Books | undefined): boolean =>
-    areEnough(successions({ evidence, books }, modules));
+    areEnough(successions({ evidence, books }, builds));
   const result = await runTrial(
     servers,
     { ...WORKLOAD, ...subject, planned, libraryOf, isEnough, durationMs: 18_000 },
     seed,
   );
   const outcome = outcomeOf({ what, result, planned });
-  return { ...outcome, hits: [...outcome.hits, ...successions(result, modules)] };
+  return { ...outcome, hits: [...outcome.hits, ...successions(result, builds)] };
 }
 
 function notRun(notes: readonly string[]): Outcome {
@@ -147,20 +154,22 @@ function notRun(notes: readonly string[]): Outcome {
 
 export const versions: Scenario = {
   id: 'versions',
-  what: 'all released versions and the working copy in one run, with kills, pauses and disconnects',
+  what: 'three released versions and the working copy in one run, with kills, pauses and disconnects',
   onlyFull: true,
   async run({ seed }) {
-    const commits = Object.values(RELEASES);
-    const missing = commits.flatMap((commit) => whyMissing(commit) ?? []);
+    const chosen = releasesFor(seed);
+    const missing = chosen.flatMap((version) => whyMissing(RELEASES[version]) ?? []);
     if (missing.length > 0) return [notRun(missing)];
-    const releases = await Promise.all(commits.map(releaseOf));
+    const releases = await Promise.all(
+      chosen.map(async (version) => ({ version, release: await releaseOf(RELEASES[version]) })),
+    );
     try {
-      const modules = [...releases.map(({ module }) => module), undefined];
+      const builds = releases.map(({ version, release }) => ({ version, module: release.module }));
       const outcomes: Outcome[] = [];
-      for (const part of parts) outcomes.push(await run(part, modules, seed));
+      for (const part of parts) outcomes.push(await run(part, builds, seed));
       return outcomes;
     } finally {
-      for (const release of releases) release[Symbol.dispose]();
+      for (const { release } of releases) release[Symbol.dispose]();
     }
   },
 };

@@ -4,6 +4,7 @@
  * and ends early, so a recorded hold is never longer than the real one.
  */
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import type { Version } from '../builds.ts';
 import type { Random } from '../random.ts';
 import type { Record } from './journal.ts';
 import { isOwnTimeout, SHORT_MS } from './own-timeout.ts';
@@ -21,6 +22,7 @@ interface Held {
 
 export interface Caller {
   readonly settings: WorkerSettings;
+  readonly version: Version;
   readonly lockable: Lockable;
   readonly resource: Resource;
   readonly record: Record;
@@ -89,10 +91,10 @@ interface Request {
 }
 
 async function acquire(caller: Caller, request: Request): Promise<Hold | undefined> {
-  const { record, resource } = caller;
+  const { record, resource, version } = caller;
   const { id, name, permits } = request;
   const mode = pickMode(caller);
-  record('ask', { id, name, mode, permits });
+  record('ask', { id, name, mode, permits, version });
   if (mode === 'wait') resource.setWaiting(id, name, true);
   const calledAt = performance.now();
   try {
@@ -113,8 +115,8 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
   }
 }
 
-function recordGrant({ record, settings: { library } }: Caller, id: string, hold: Hold): void {
-  record('got', { id, library, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
+function recordGrant({ record }: Caller, id: string, hold: Hold): void {
+  record('got', { id, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
   whenLost(hold.signal, () => record('lost', { id, reason: hold.signal.reason?.reason }));
 }
 
@@ -123,8 +125,8 @@ async function acquireImpatiently(
   { id, name, permits }: Request,
   patience: Patience,
 ): Promise<Hold | undefined> {
-  const { record, settings, pending, lockable } = caller;
-  record('ask', { id, name, mode: 'spike', permits, patience });
+  const { record, settings, pending, lockable, version } = caller;
+  record('ask', { id, name, mode: 'spike', permits, version, patience });
   const [waitMs, signal, timeout] =
     patience.by === 'signal'
       ? [settings.waitMs, AbortSignal.timeout(patience.ms), 'TimeoutError']

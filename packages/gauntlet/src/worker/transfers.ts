@@ -22,8 +22,8 @@ const METHODS = ['transact', 'transact', 'all', 'all', 'all', 'nested', 'use'] a
 type Method = (typeof METHODS)[number];
 
 export async function runTransfers(holdfast: Holdfast, caller: Caller): Promise<void> {
-  const { settings, random, record, resource, pending } = caller;
-  const { names, library, waitMs, ttlMs } = settings;
+  const { settings, random, record, resource, pending, version } = caller;
+  const { names, waitMs, ttlMs } = settings;
   while (!caller.ending()) {
     const name = random.pick(names);
     // Versions before 1.2 have only `guard()`, which checks one lock.
@@ -31,7 +31,7 @@ export async function runTransfers(holdfast: Holdfast, caller: Caller): Promise<
     const others = method === 'all' ? [random.pick(names.filter((one) => one !== name))] : [];
     const transfer: Transfer = { id: caller.nextId(), wallets: [name, ...others] };
     const { id } = transfer;
-    record('transfer', { id, method, library });
+    record('transfer', { id, method, version });
     resource.setWaiting(id, name, true);
     const deadlineMs = waitMs + LONG_HOLD_TTLS * ttlMs + COMMANDS_MS;
     const calledAt = performance.now();
