@@ -2,6 +2,7 @@
 import type { HistoryEvent } from '../../testkit/src/index.ts';
 import { WORKING_COPY } from '../src/builds.ts';
 import { type Evidence, evidenceOf } from '../src/check/evidence.ts';
+import type { OnReturn } from '../src/worker/on-return.ts';
 
 type Fields = Record<string, unknown>;
 
@@ -28,6 +29,7 @@ export interface LeaseSpec {
   readonly pid?: number;
   readonly permits?: number;
   readonly version?: string;
+  readonly onReturn?: OnReturn;
 }
 
 /** The events of one lease of lock `a`, from request to release. */
@@ -51,6 +53,7 @@ export function lease(one: LeaseSpec): HistoryEvent[] {
     ...(queued === undefined ? [] : [event(queued, 'queued', mine)]),
     event(got, 'got', {
       ...mine,
+      onReturn: one.onReturn,
       token,
       slots: [[0, token]],
       until: ns(got + validMs),

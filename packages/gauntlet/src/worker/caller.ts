@@ -116,7 +116,8 @@ async function acquire(caller: Caller, request: Request): Promise<Hold | undefin
 }
 
 function recordGrant({ record }: Caller, id: string, hold: Hold): void {
-  record('got', { id, token: hold.fencingToken, slots: hold.slots, until: validUntil(hold) });
+  const { fencingToken: token, slots, onReturn } = hold;
+  record('got', { id, token, slots, onReturn, until: validUntil(hold) });
   whenLost(hold.signal, () => record('lost', { id, reason: hold.signal.reason?.reason }));
 }
 

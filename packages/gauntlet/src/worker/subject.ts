@@ -4,6 +4,7 @@
  */
 import type { Holdfast } from 'holdfast';
 import type { Random } from '../random.ts';
+import { type OnReturn, onReturn } from './on-return.ts';
 import type { Subject } from './settings.ts';
 
 export interface Hold {
@@ -11,6 +12,8 @@ export interface Hold {
   /** The tokens for the resource: one for a lock, or one for each slot of a semaphore. */
   readonly slots: readonly (readonly [slot: number, token: number])[];
   readonly signal: AbortSignal;
+  /** Missing for a control. */
+  readonly onReturn?: OnReturn;
   remainingMs(): number;
   /** Resolves with `released`, `expired` or `lost`. */
   release(): Promise<string>;
@@ -113,6 +116,7 @@ type Lease = Omit<Hold, 'slots'>;
 
 export function holdOf(lease: Lease, slots: Hold['slots']): Hold {
   return {
+    onReturn: onReturn(lease),
     fencingToken: lease.fencingToken,
     slots,
     signal: lease.signal,
