@@ -63,7 +63,7 @@ function chosen(): Scenario[] {
 
 if (options.list) {
   for (const { id, what, onlyFull } of scenarios)
-    console.log(`${id.padEnd(14)} ${what}${onlyFull ? ' (--full only)' : ''}`);
+    console.log(`${id.padEnd(18)} ${what}${onlyFull ? ' (--full only)' : ''}`);
   process.exit(0);
 }
 

@@ -36,5 +36,7 @@ export function intersect(a: readonly Interval[], b: readonly Interval[]): Inter
   return subtract(a, subtract(a, b));
 }
 
+export const overlaps = (a: Interval, b: Interval): boolean => a.from < b.to && b.from < a.to;
+
 export const length = (intervals: readonly Interval[]): number =>
   intervals.reduce((sum, { from, to }) => sum + to - from, 0);

@@ -36,6 +36,8 @@ export interface Fault {
   readonly quietMs?: number;
   /** Set if the server may lose leases. */
   readonly losesData?: true;
+  /** Set if only its start and its end may delay calls, each by `graceMs`. */
+  readonly isTolerated?: true;
   /** Injects the fault, and resolves when it is over; with `undefined` if there was nothing to affect. */
   inject(targets: FaultTargets, random: Random): Promise<Hit | undefined>;
 }

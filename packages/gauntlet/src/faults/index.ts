@@ -11,7 +11,7 @@ import {
 } from './network.ts';
 import { killHolder, killWaiter, redeployHolder, stopHolder } from './processes.ts';
 import { clockBack, clockForward, noPermission, outOfMemory, readOnly } from './refusals.ts';
-import { restartWithData, restartWithoutData, restoreOlder } from './restarts.ts';
+import { nodeDown, restartWithData, restartWithoutData, restoreOlder } from './restarts.ts';
 import {
   flushAll,
   flushScripts,
@@ -55,6 +55,7 @@ export const faults = {
   clockForward,
   clockBack,
   stopNode,
+  nodeDown,
   stallRequests,
   stallServer,
   stallProcess,

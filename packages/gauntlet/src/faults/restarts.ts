@@ -41,6 +41,19 @@ export const restartWithoutData: Fault = {
   },
 };
 
+/** The other nodes of the quorum have to serve as usual. */
+export const nodeDown: Fault = {
+  what: 'one node down for 3 s',
+  graceMs: () => RECONNECT_MS,
+  exclusive: true,
+  isTolerated: true,
+  quietMs: RECONNECT_MS,
+  async inject({ servers }, random) {
+    await restart(random.pick(servers), 3_000);
+    return {};
+  },
+};
+
 /** Like a power failure: the latest writes are lost. */
 export const restoreOlder: Fault = {
   what: 'server killed and an older AOF restored',

@@ -40,6 +40,7 @@ export async function injectFaults(
       graceMs: fault.graceMs(targets.ttlMs),
       recoveryMs: fault.graceMs(0),
       losesData: fault.losesData === true,
+      isTolerated: fault.isTolerated === true,
     };
     history.record({ type: 'strike', fault: name, from, to: process.hrtime.bigint(), ...hit, ...effects });
     if (fault.quietMs !== undefined) await sleep(fault.quietMs);

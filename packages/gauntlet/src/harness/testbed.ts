@@ -9,6 +9,7 @@ import {
   type TcpProxy,
 } from '@holdfast/testkit';
 import type { Topology } from '../topology.ts';
+import { startJitter } from './jitter.ts';
 
 export interface Testbed extends AsyncDisposable {
   readonly servers: readonly RedisProcess[];
@@ -31,6 +32,8 @@ export interface TestbedOptions extends ServerOptions {
   readonly proxiedWorkers?: number;
   /** The delay that these proxies add. */
   readonly roundTripMs?: number;
+  /** The most that they add to it at random, in each direction. */
+  readonly jitterMs?: number;
 }
 
 /** One server, or a quorum of independent ones. */
@@ -38,18 +41,21 @@ export async function startTestbed({
   nodes = 1,
   proxiedWorkers = 0,
   roundTripMs = 0,
+  jitterMs = 0,
   ...options
 }: TestbedOptions = {}): Promise<Testbed> {
   const servers = await startServers(nodes, options);
   const startProxies = () => Promise.all(servers.map(({ port }) => startProxy({ port })));
   const proxies = await Promise.all(Array.from({ length: proxiedWorkers }, startProxies));
   for (const proxy of proxies.flat()) proxy.delay({ upMs: roundTripMs / 2, downMs: roundTripMs / 2 });
+  const jitter = jitterMs > 0 ? startJitter(proxies.flat(), { roundTripMs, jitterMs }) : undefined;
   return {
     servers,
     proxies,
     direct: topologyAt(servers),
     topologyOf: (worker) => topologyAt(proxies[worker] ?? servers),
     async [Symbol.asyncDispose]() {
+      jitter?.[Symbol.dispose]();
       await Promise.all(proxies.flat().map((proxy) => proxy.shutdown()));
       await Promise.all(servers.map((server) => server.shutdown()));
     },

@@ -12,6 +12,7 @@ import { overload } from './overload.ts';
 import { probes } from './probes.ts';
 import { processes } from './processes.ts';
 import { quorum } from './quorum.ts';
+import { quorumSemaphores } from './quorum-semaphores.ts';
 import { refusals } from './refusals.ts';
 import { restarts } from './restarts.ts';
 import type { Scenario } from './scenario.ts';
@@ -44,6 +45,7 @@ export const scenarios: readonly Scenario[] = [
   refusals,
   clocks,
   quorum,
+  quorumSemaphores,
   soak,
   versions,
   probes,

@@ -51,14 +51,26 @@ const BLOCK_TTLS = 1.6;
 
 /** @param index counts the callers of this process */
 export async function runCaller(caller: Caller, index: number): Promise<void> {
-  while (!caller.ending()) await callOnce(caller, nextName(caller, index));
+  const { names, callers, crowdMs, inStep } = caller.settings;
+  while (!caller.ending()) {
+    const turn = inStep ? (await nextMove(crowdMs)) * callers + index : turnOf(caller, index);
+    await callOnce(caller, names[turn % names.length] as string);
+  }
 }
 
-function nextName({ settings: { names, pinned, crowdMs }, random }: Caller, index: number): string {
-  if (!pinned && crowdMs === 0) return random.pick(names);
-  // All processes share the monotonic clock.
-  const turn = pinned ? index : Math.floor(Number(process.hrtime.bigint()) / 1e6 / crowdMs);
-  return names[turn % names.length] as string;
+/** All processes share the monotonic clock. */
+const sharedMs = (): number => Number(process.hrtime.bigint()) / 1e6;
+
+/** Resolves with the number of the crowd's next move, when that is due. */
+async function nextMove(crowdMs: number): Promise<number> {
+  const move = Math.floor(sharedMs() / crowdMs) + 1;
+  await sleep(Math.max(0, move * crowdMs - sharedMs()));
+  return move;
+}
+
+function turnOf({ settings: { names, pinned, crowdMs }, random }: Caller, index: number): number {
+  if (pinned) return index;
+  return crowdMs === 0 ? random.below(names.length) : Math.floor(sharedMs() / crowdMs);
 }
 
 /** @param patience is set for a caller of a spike */
@@ -81,6 +93,7 @@ export async function callOnce(caller: Caller, name: string, patience?: Patience
 function permitsOf({ settings: { subject }, random }: Caller): number {
   if (subject.kind === 'readWrite') return random.below(4) === 0 ? subject.limit : 1;
   if (subject.kind !== 'semaphore') return 1;
+  if (subject.weights !== undefined) return random.pick(subject.weights);
   return random.below(16) === 0 ? subject.limit : 1 + random.below(Math.ceil(subject.limit / 2));
 }
 
