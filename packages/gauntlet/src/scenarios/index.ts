@@ -15,6 +15,7 @@ import { quorum } from './quorum.ts';
 import { quorumSemaphores } from './quorum-semaphores.ts';
 import { refusals } from './refusals.ts';
 import { restarts } from './restarts.ts';
+import { rollingRestart } from './rolling-restart.ts';
 import type { Scenario } from './scenario.ts';
 import { semaphores } from './semaphores.ts';
 import { sentinel } from './sentinel.ts';
@@ -46,6 +47,7 @@ export const scenarios: readonly Scenario[] = [
   clocks,
   quorum,
   quorumSemaphores,
+  rollingRestart,
   soak,
   versions,
   probes,

@@ -35,6 +35,7 @@ export interface Caller {
   readonly held: Map<string, Held>;
   readonly nextId: () => string;
   readonly ping: () => Promise<unknown>;
+  readonly shutdown: AbortSignal;
   readonly ending: () => boolean;
   /** True once the process has waited, and so is subscribed. */
   subscribed: boolean;
@@ -243,7 +244,8 @@ async function work(caller: Caller, { id, name, permits }: Request, hold: Hold):
   await write('enter');
   const long = random.next() < settings.longHolds;
   const holdMs = long ? settings.ttlMs * random.between(1.1, 1.5) : random.between(0, settings.holdMs);
-  if (holdMs > 0) await sleep(holdMs);
+  const signal = settings.stopsEarly ? AbortSignal.any([hold.signal, caller.shutdown]) : undefined;
+  if (holdMs > 0) await sleep(holdMs, undefined, { signal }).catch(() => {});
   if (random.next() < settings.blocks && !hold.signal.aborted) block(caller, id);
   await write('leave');
 }
