@@ -2,7 +2,7 @@
  * The allowance in C6 for builds with a known fault: over a quorum, a caller of several permits can miss a
  * release, and then waits for its next poll.
  */
-import { type Version, WORKING_COPY } from '../builds.ts';
+import type { Version } from '../builds.ts';
 import type { Evidence } from './evidence.ts';
 import { FREE_MS, type HandOff } from './liveness.ts';
 
@@ -20,7 +20,6 @@ const AFFECTED: readonly Version[] = [
   '1.7.0',
   '1.7.0+3f2c473a',
   '1.8.0',
-  WORKING_COPY,
 ];
 
 /** The time after which the first waiter polls. */
