@@ -1,7 +1,7 @@
 /**
  * Check C10: no lease expires under its holder because of faults that last less than half its ttl. (C5 covers
  * leases that are taken away.) All faults in the last ttl before the expiry are added up, with the time to
- * reconnect and the measured stalls of the holder's process.
+ * reconnect and the measured stalls of the holder's process and of its proxies.
  */
 import type { Evidence, ObservedLease } from './evidence.ts';
 import { formatLease } from './format-lease.ts';
@@ -43,7 +43,7 @@ function faultMsBeforeExpiry(
     ...injections
       .filter((inject) => (inject.pid ?? pid) === pid)
       .map(({ from, to, recoveryMs }) => ({ from, to: to + recoveryMs })),
-    ...gaps.filter((gap) => gap.pid === pid),
+    ...gaps.filter((gap) => gap.pid === pid || gap.blocksProxies),
   ]);
   return length(intersect([{ from: Math.max(requestedAt, validUntil - ttlMs), to: validUntil }], faults));
 }
