@@ -15,6 +15,7 @@ const SPLIT: Setback = {
   tookMs: 80,
   leftMs: 3_000,
   roundTripMs: 80,
+  retryMs: 80,
 };
 
 test.each<[string, Partial<Setback>, Partial<Retries>, object]>([
@@ -50,7 +51,15 @@ test.each([
 function reply(vote: Partial<SlotsVote> | undefined, limit = 1): NodeReply<SlotsVote> {
   if (vote === undefined) return { state: 'failed', error: new Error('down') };
   const setting = { limit, stamp: 0, version: undefined };
-  const rest = { serverUs: 0, fence: 0, remainingMs: 5_000, rank: 0, isNew: false, rivals: 0 };
+  const rest = {
+    serverUs: 0,
+    fence: 0,
+    remainingMs: 5_000,
+    rank: 0,
+    isNew: false,
+    rivals: 0,
+    newestRival: 0,
+  };
   return {
     state: 'replied',
     value: { limit, setting, accepted: [], reserved: [], free: [], ...rest, ...vote },
@@ -76,6 +85,14 @@ describe('a semaphore', () => {
       slotsOutcome(replies, { permits: 1, ...caller } as unknown as SlotsBallot),
     );
     expect(outcomes.map(({ kind }) => kind)).toEqual(kinds);
+  });
+
+  test.each([
+    [5, 'held'],
+    [6, 'split'],
+  ])('takes a rival whose token was 5 and now is %i for "%s"', (newestRival, kind) => {
+    const tie = (token: number) => [reply(MINE), reply({ ...X, newestRival: token }), reply(DOWN)];
+    expect(slotsOutcome(tie(newestRival), { permits: 1 } as SlotsBallot, tie(5)).kind).toBe(kind);
   });
 
   test('lets a queued caller keep its slots, and add the lowest free ones', () => {

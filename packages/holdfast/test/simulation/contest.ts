@@ -239,7 +239,7 @@ export const CONTESTS = {
     ...SEMAPHORE,
     servers: 3,
     ways: [seats(1, true), seats(1, true), seats(2, true)],
-    control: ['slotsVote', 'lease.holder == ARGV[1] or lease.ends <= nowUs', 'true'],
+    control: ['slotsVote', 'holder == ARGV[1] or ends <= nowUs', 'true'],
   },
   'several locks': {
     capacities: { seats: 2 },

@@ -61,6 +61,21 @@ describe('beside a holder with a bare majority, one of whose nodes is down', () 
     expect(lease).toBeUndefined();
   });
 
+  test('a semaphore that has only just become full refuses after one retry', async () => {
+    const attempt = TRIES['the only permit'];
+    const refusal = await inRegions({ down: [2] }, async ({ open, servers, commands }) => {
+      const [holder, caller] = await Promise.all([open(() => 1), open(() => 40)]);
+      const lease = await attempt(holder, 'job');
+      servers[0]?.call('HDEL', 'job', '0', `=${lease?.holderId.split(':')[0]}`);
+      await sleep(100);
+      const before = commands();
+      const refused = await attempt(caller, 'job');
+      await sleep(500);
+      return { refused, commands: commands() - before };
+    });
+    expect(refusal).toEqual({ refused: undefined, commands: 3 });
+  });
+
   test('a full semaphore refuses without a retry', async () => {
     const attempt = TRIES['the only permit'];
     const refusal = await withHolder(
@@ -113,6 +128,32 @@ describe.each([{ down: [] }, { down: [1] }])('with the nodes $down down', ({ dow
     });
     expect(waits.filter((ms) => ms > 700)).toEqual([]);
   });
+});
+
+test('a distant try gets free permits that need different majorities', async () => {
+  const lease = await inRegions({}, async ({ open, servers }) => {
+    const pool = (await open(() => 15)).semaphore('pool', { limit: 4 });
+    await pool.use(() => {});
+    await sleep(100);
+    // Two nodes have each missed the release of another lease.
+    for (const node of [0, 1])
+      servers[node]?.call('HSET', 'pool', String(node), `hf1-gone${node}.x:1 ${2 ** 52}`);
+    return pool.tryAcquire({ permits: 4 });
+  });
+  expect(lease?.permits).toBe(4);
+});
+
+test.each([300, 500])('a tie is no error with a commandTimeoutMs of %i', async (commandTimeoutMs) => {
+  const errors = await inRegions({ down: [2] }, async ({ open, random }) => {
+    const delayFrom = (home: number) => (node: number) => (node === home ? 0.1 : 40) + random();
+    const replicas = await times(6, (i) => open(delayFrom(i % 3), { commandTimeoutMs }));
+    const tries = await times(8, async (tick) => {
+      await sleep(3_000 * tick);
+      return Promise.allSettled(replicas.map((one) => TRIES['the only permit'](one, `job:${tick}`)));
+    });
+    return tries.flat().filter(({ status }) => status === 'rejected');
+  });
+  expect(errors).toEqual([]);
 });
 
 test('distant callers are not refused while permits are spare', async () => {

@@ -1,5 +1,5 @@
 /** A quorum in virtual time, whose replicas are at different distances from its nodes. */
-import { Holdfast } from '../../src/index.ts';
+import { Holdfast, type HoldfastOptions } from '../../src/index.ts';
 import { Connection } from './connection.ts';
 import { sleep } from './distant.ts';
 import { ModelServer } from './server/model-server.ts';
@@ -12,7 +12,7 @@ export interface Regions {
    * An instance that has waited once, so that it is subscribed and its scripts are cached.
    * @param oneWayMs the delay of each packet to or from that node
    */
-  open(oneWayMs: (node: number) => number): Promise<Holdfast>;
+  open(oneWayMs: (node: number) => number, options?: HoldfastOptions): Promise<Holdfast>;
   /** How many commands the nodes have run so far, per node that is up. */
   commands(): number;
 }
@@ -32,14 +32,14 @@ export function inRegions<T>(
       run();
     };
     const refuse = { value: () => Promise.reject(new Error('Connection is closed.')) };
-    async function open(oneWayMs: (node: number) => number): Promise<Holdfast> {
+    async function open(oneWayMs: (node: number) => number, options?: HoldfastOptions): Promise<Holdfast> {
       const clients = servers.map((server, node) => {
         const network = { time, server, random, serve, delayMs: () => oneWayMs(node), log: () => {} };
         const connection = new Connection(network, owner, true);
         if (!down.includes(node)) return connection;
         return Object.create(connection, { send: refuse, openSubscriber: refuse });
       });
-      const holdfast = new Holdfast(clients, { ttlMs: 30_000 });
+      const holdfast = new Holdfast(clients, { ttlMs: 30_000, ...options });
       holdfast.on('warning', () => {});
       const name = `warm:${instances.push(holdfast)}`;
       for (const one of [holdfast.lock(name), holdfast.semaphore(`${name}:permits`, { limit: 1 })]) {

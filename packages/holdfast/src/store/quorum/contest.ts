@@ -124,6 +124,7 @@ class Contest<B extends Ballot, V> {
     if (kind !== 'unreachable') limits.refused?.();
     const wasCorrected = (await rules.corrected?.(attempt.ballot)) === true;
     const now = clock.now();
+    const tookMs = now - attempt.sentAt;
     const [first] = valuesOf(replies);
     const setback = {
       kind,
@@ -132,9 +133,10 @@ class Contest<B extends Ballot, V> {
       yields: !this.request.waits && first !== undefined && rules.refused(first),
       hasKeptVotes,
       wasCorrected,
-      tookMs: now - attempt.sentAt,
+      tookMs,
       leftMs: limits.deadlineAt - now,
       roundTripMs: stamps.roundTripMs,
+      retryMs: stamps.roundTripMs + (rules.retriesInTwoSteps ? tookMs : 0),
     };
     return nextStep(setback, this.retries, Math.random);
   }

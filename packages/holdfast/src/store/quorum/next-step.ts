@@ -42,6 +42,8 @@ export interface Setback {
   /** The time until the caller's deadline. */
   readonly leftMs: number;
   readonly roundTripMs: number;
+  /** How long a successful retry after a split vote would take. */
+  readonly retryMs: number;
 }
 
 /**
@@ -70,12 +72,12 @@ export function keepsVotes(
 
 /** @param random returns a number in [0, 1) */
 export function nextStep(setback: Setback, retries: Readonly<Retries>, random: () => number): Step {
-  const { kind, isQueued, leftMs, roundTripMs } = setback;
+  const { kind, isQueued, leftMs, retryMs } = setback;
   if (setback.wasCorrected && retries.corrections < MAX_CORRECTIONS) return { kind: 'correction' };
   if (setback.hasKeptVotes) return { kind: 'stale' };
   if (kind === 'unreachable') return { kind };
   const delayMs = random() * maxSplitDelayMs(setback, retries.splits);
-  const isTooLate = delayMs + roundTripMs >= leftMs;
+  const isTooLate = delayMs + retryMs >= leftMs;
   if (kind === 'held' || retries.splits >= limitsOf(isQueued).splits || isTooLate) return { kind: 'refusal' };
   return { kind: 'split', delayMs: delayMs + yieldMs(setback, retries.splits, delayMs) };
 }
@@ -85,9 +87,13 @@ export function nextStep(setback: Setback, retries: Readonly<Retries>, random: (
  * undisturbed. They do so only once, since it does not help against a holder, or against callers that keep
  * arriving.
  */
-function yieldMs({ kind, yields, leftMs, roundTripMs }: Setback, splits: number, delayMs: number): number {
+function yieldMs(
+  { kind, yields, leftMs, roundTripMs, retryMs }: Setback,
+  splits: number,
+  delayMs: number,
+): number {
   const ms = YIELD_ROUND_TRIPS * roundTripMs;
-  const hasTime = ms + delayMs + 2 * roundTripMs < leftMs;
+  const hasTime = ms + delayMs + retryMs + roundTripMs < leftMs;
   return kind === 'split' && splits === 0 && yields && hasTime ? ms : 0;
 }
 

@@ -30,6 +30,8 @@ export interface Rules<B extends Ballot, V> {
   mustReach?(node: QuorumNode): boolean;
   /** True if a node that votes like this has granted nothing. */
   refused(vote: V): boolean;
+  /** True if a retry after a split vote needs one attempt to find what is free, and another to take it. */
+  readonly retriesInTwoSteps?: boolean;
   clockOf(vote: V): number | undefined;
   decided(replies: readonly NodeReply<V>[], ballot: B): boolean;
   outcome(replies: readonly NodeReply<V>[], ballot: B): VoteOutcome;

@@ -46,9 +46,10 @@ end
 -- Groups the slots by their values, as a list of {holder, token, ends, slots}. The empty ones form a group
 -- without a holder.
 local function leasesAt(node, slots)
-  local leases, byText = {}, {}
-  if #slots == 0 then return leases end
-  for i, text in ipairs(redis.call('hmget', node.key, unpack(slots))) do
+  if #slots == 0 then return slots end
+  local leases, byText, texts = {}, {}, redis.call('hmget', node.key, unpack(slots))
+  for i = 1, #slots do
+    local text = texts[i]
     local lease = byText[text]
     if lease then
       lease.slots[#lease.slots + 1] = slots[i]
@@ -68,7 +69,8 @@ end
 
 -- Returns the same, grouped like `leasesAt`. There is usually one group or none.
 local function leasesOf(node, holder)
-  return leasesAt(node, slotsOf(node, holder))
+  local listed = redis.call('hget', node.key, '=' .. holder)
+  return listed and leasesAt(node, slotList(listed)) or {}
 end
 
 -- Removes slots from the holder's list.
@@ -81,20 +83,31 @@ local function unlist(node, slots, holder)
   end
 end
 
--- Frees slots. Their fences stay.
-local function drop(node, slots, holder)
-  if #slots == 0 then return end
-  redis.call('hdel', node.key, unpack(slots))
-  unlist(node, slots, holder)
+-- Frees slots. Their fences stay. `areAll` says that the holder has no others.
+local function drop(node, slots, holder, areAll)
+  if areAll then
+    redis.call('hdel', node.key, '=' .. holder, unpack(slots))
+  elseif #slots > 0 then
+    redis.call('hdel', node.key, unpack(slots))
+    unlist(node, slots, holder)
+  end
+end
+
+-- Returns a list of the slots' values, then their fences, then `top` and the holder's slots.
+local function readSlots(node, slots, holder)
+  local count, names = #slots, { unpack(slots) }
+  for i = 1, count do names[count + i] = 'f' .. slots[i] end
+  names[2 * count + 1], names[2 * count + 2] = 'top', '=' .. holder
+  return redis.call('hmget', node.key, unpack(names))
 end
 
 -- Returns the fences of one slot or more, in the same order.
 local function fencesOf(node, slots)
   local names = {}
-  for i, slot in ipairs(slots) do names[i] = 'f' .. slot end
+  for i = 1, #slots do names[i] = 'f' .. slots[i] end
   local fences, lastText, last = redis.call('hmget', node.key, unpack(names)), false, 0
-  for i, text in ipairs(fences) do
-    if text ~= lastText then lastText, last = text, tonumber(text or 0) end
+  for i = 1, #slots do
+    if fences[i] ~= lastText then lastText, last = fences[i], tonumber(fences[i] or 0) end
     fences[i] = last
   end
   return fences
@@ -109,23 +122,31 @@ local function topFence(node)
   return tonumber(redis.call('hget', node.key, 'top') or 0)
 end
 
--- Gives slots to a holder, whoever had them before, and raises the fences to the token.
-local function take(node, slots, holder, token, leaseMs)
-  if #slots == 0 then return end
-  for _, before in ipairs(leasesAt(node, slots)) do
-    if before.holder and before.holder ~= holder then unlist(node, before.slots, before.holder) end
+-- Gives slots to a holder, whoever had them before, and raises the fences to the token. `stored` is optional:
+-- what `readSlots` has returned for them since the last write.
+local function take(node, slots, holder, token, leaseMs, stored)
+  local count = #slots
+  if count == 0 then return end
+  stored = stored or readSlots(node, slots, holder)
+  local value = string.format('%s:%s %.0f', holder, token, node.nowUs + leaseMs * 1000)
+  local list, listed = ',' .. table.concat(slots, ',') .. ',', stored[2 * count + 2]
+  if listed then list = string.gsub(',' .. table.concat(without(slotList(listed), slots), ',') .. list, '^,,', ',') end
+  local fields, stamp = { '=' .. holder, list }, tonumber(token)
+  if stamp > tonumber(stored[2 * count + 1] or 0) then fields[3], fields[4] = 'top', token end
+  local at, isReplacing, lastFence, isAbove = #fields, false, nil, false
+  for i = 1, count do
+    local fence = stored[count + i]
+    if fence ~= lastFence then lastFence, isAbove = fence, stamp > tonumber(fence or 0) end
+    fields[at + 1], fields[at + 2], at = slots[i], value, at + 2
+    if isAbove then fields[at + 1], fields[at + 2], at = 'f' .. slots[i], token, at + 2 end
+    if stored[i] then isReplacing = true end
   end
-  local listed = without(slotsOf(node, holder), slots)
-  local value, stamp = string.format('%s:%s %.0f', holder, token, node.nowUs + leaseMs * 1000), tonumber(token)
-  local fields = {}
-  local function set(name, text) fields[#fields + 1], fields[#fields + 2] = name, text end
-  for i, fence in ipairs(fencesOf(node, slots)) do
-    listed[#listed + 1] = slots[i]
-    set(slots[i], value)
-    if stamp > fence then set('f' .. slots[i], token) end
+  if isReplacing then
+    for _, before in ipairs(leasesAt(node, slots)) do
+      if before.holder and before.holder ~= holder then unlist(node, before.slots, before.holder) end
+    end
   end
-  if stamp > topFence(node) then set('top', token) end
-  redis.call('hset', node.key, '=' .. holder, ',' .. table.concat(listed, ',') .. ',', unpack(fields))
+  redis.call('hset', node.key, unpack(fields))
   refreshTtl(node)
 end
 
