@@ -115,6 +115,33 @@ test.each([300, 2_000, 5_000])('a node that replies after %i ms is not reported'
   expect(warnings).toEqual([]);
 });
 
+test('a full node is reported once, although it still says who holds a lock', async () => {
+  const warnings = await warningsOf(async ({ holdfast, faults, work }) => {
+    await holdfast.lock('held').acquire();
+    faults[1] = (command, send) => (command.keys[0] === 'held' ? send() : FULL(command, send));
+    for (let i = 0; i < 8; i++) {
+      await work(3);
+      await holdfast.lock('held').tryAcquire();
+    }
+  });
+  expect(warnings).toEqual([{ second: 10, message: expect.stringMatching(/OOM/) }]);
+});
+
+test('one refusal and a short silence, far apart, are not reported', async () => {
+  const warnings = await warningsOf(async ({ holdfast, faults }) => {
+    await holdfast.lock('leader').use(async () => {
+      await sleep(100);
+      faults[1] = FULL;
+      await holdfast.lock('once').use(() => sleep(100));
+      faults[1] = undefined;
+      await sleep(12_000);
+      faults[1] = SILENT;
+      await sleep(7_000);
+    });
+  });
+  expect(warnings).toEqual([]);
+});
+
 test('a process that has lost all nodes blames none', async () => {
   const warnings = await warningsOf(async ({ faults, work }) => {
     faults.push(SILENT, SILENT, SILENT);

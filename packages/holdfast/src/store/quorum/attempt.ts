@@ -68,6 +68,11 @@ export class Attempt<B extends Ballot, V> implements BroadcastRequest<V> {
     return this.rules.decided(replies, this.ballot);
   }
 
+  /** Even a full node runs a waiter's vote, because that script begins with a removal. */
+  hasWritten(vote: V): boolean {
+    return this.ballot.entry === undefined && !this.rules.refused(vote);
+  }
+
   onReply(node: number, vote: V): void {
     const serverUs = this.rules.clockOf(vote);
     if (serverUs !== undefined) this.quorum.stamps.learn(node, serverUs, this.sentAt);

@@ -35,6 +35,8 @@ export interface BroadcastRequest<T> {
   readonly ttlMs?: number;
   /** Whether a node that is full or read-only refuses it. */
   readonly isWrite?: boolean;
+  /** Whether this reply proves that the node accepts writes. */
+  hasWritten?(value: T): boolean;
   readonly subject?: Subject;
   /** Called with each reply that comes before the deadline. */
   onReply?(node: number, value: T): void;
@@ -164,7 +166,7 @@ export class Broadcast<T> implements Timed, Unanswered {
 
   private onReply(node: QuorumNode, value: T, sentAt: number): void {
     node.replied(this.clock.now() - sentAt);
-    node.health.replied(this.request.isWrite === true);
+    node.health.replied(this.request.hasWritten?.(value) === true);
     const inTime = this.settle(node);
     if (inTime) this.request.onReply?.(node.index, value);
     if (this.isDecided || !inTime) {

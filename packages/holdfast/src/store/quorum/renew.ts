@@ -14,6 +14,7 @@ export interface Renewal<T, C> {
   decided(replies: readonly NodeReply<T>[]): boolean;
   /** True if this node lacks a part of what a majority has renewed. */
   lacks(reply: T, confirmed: C): boolean;
+  /** May resolve with false, if the node has written nothing. */
   topUp(node: number, confirmed: C): Promise<unknown>;
   giveBack(node: number): Promise<unknown>;
 }
@@ -44,7 +45,7 @@ export async function renewOnAllNodes<T, C>(
     const toppedUp = renewal.topUp(node, confirmed);
     // A process that only renews has no other sign that the node is full.
     toppedUp.then(
-      () => health.replied(true),
+      (hasWritten) => health.replied(hasWritten !== false),
       (error: unknown) => health.failed(error, true),
     );
     toppedUp

@@ -131,7 +131,7 @@ export class RedisVoter {
   ): Promise<ReleaseReply> {
     const { lock } = this;
     const send = (share?: FenceShare) => lock.release(value, limits, entry, takenMs, String(stamp), share);
-    return this.shared.run(this.group, { limits, subject: lock }, send);
+    return this.shared.release(this.group, { limits, subject: lock }, send);
   }
 
   /** Takes back a vote. The waiter keeps its place in the queue. */
@@ -141,12 +141,15 @@ export class RedisVoter {
     await lock.runner.script(scripts.retract, lock.scriptKeys, args, { limits, subject: lock });
   }
 
-  /** Gives the lease to a node that has lost its data, while a majority of the nodes still has it. */
-  async topUp(value: string, ttlMs: number, limits: CallLimits): Promise<void> {
+  /**
+   * Gives the lease to a node that has lost its data, while a majority of the nodes still has it. Resolves
+   * with whether it has written anything.
+   */
+  async topUp(value: string, ttlMs: number, limits: CallLimits): Promise<boolean> {
     const { lock } = this;
     const [, token = ''] = valueParts(value);
     const keys = lock.scriptKeys.slice(0, 2);
-    await this.run(scripts.topUp, keys, [value, String(ttlMs), token], limits);
+    return String(await this.run(scripts.topUp, keys, [value, String(ttlMs), token], limits)) !== 'held';
   }
 
   /** Runs a script whose last key and argument are the shared fence and the group, if the node allows it. */

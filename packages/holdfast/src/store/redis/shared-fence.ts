@@ -3,10 +3,10 @@
  * (`lua/parts/quorum-lock/shared-fence.lua`), and whether scripts may touch it. A Cluster, a service that
  * checks slots and a narrow ACL rule all refuse a script that names it, before the script runs.
  */
-import { GivenUpError, ServerRefusedError, type Subject } from '../../errors.ts';
+import { GivenUpError, ServerRefusedError } from '../../errors.ts';
 import { isPermissionMissing, isRecoverable } from '../../failure/classify.ts';
 import { crc16 } from '../../protocol/hash-slot.ts';
-import type { CallLimits } from '../target.ts';
+import type { Call } from './pending-call.ts';
 
 const GROUPS = 4_096;
 
@@ -29,16 +29,23 @@ export class SharedFence {
   constructor(private key: string | undefined) {}
 
   /** Runs a script with the key. If the node refuses that, this and all later scripts do without. */
-  run<T>(
-    group: string,
-    { limits, subject }: { readonly limits: CallLimits; readonly subject: Subject },
-    send: (share?: FenceShare) => Promise<T>,
-  ): Promise<T> {
+  run<T>(group: string, call: Call, send: (share?: FenceShare) => Promise<T>): Promise<T> {
     const { key } = this;
     if (key === undefined) return send();
-    return send({ key, group }).then(this.prove, async (error: unknown) => {
-      if (!this.mayBeCause(error)) throw error;
-      if (limits.isCancelled?.()) throw new GivenUpError(subject, error);
+    const share = { key, group };
+    return send(share).then(this.prove, async (refusal: unknown) => {
+      let error = refusal;
+      // Services have their own texts for keys in different slots. But a proxy's error may also just pass.
+      if (!this.isProven && isRefusal(error) && !namesKeys(error)) {
+        assertWanted(call, error);
+        try {
+          return this.prove(await send(share));
+        } catch (again) {
+          if (!isRefusal(again)) throw again;
+          error = again;
+        }
+      } else if (!isRefusal(error) || !namesKeys(error)) throw error;
+      assertWanted(call, error);
       // If this is refused too, the key was not the cause.
       const reply = await send();
       this.key = undefined;
@@ -46,14 +53,29 @@ export class SharedFence {
     });
   }
 
+  /**
+   * The same for a release, which does not find out whether the key is allowed: its caller may disconnect
+   * before a second request.
+   */
+  release<T>(group: string, call: Call, send: (share?: FenceShare) => Promise<T>): Promise<T> {
+    return this.isProven ? this.run(group, call, send) : send();
+  }
+
   private readonly prove = <T>(reply: T): T => {
     this.isProven = true;
     return reply;
   };
+}
 
-  /** Services have their own texts for keys in different slots. The first names may have shared its slot. */
-  private mayBeCause(error: unknown): boolean {
-    if (!(error instanceof ServerRefusedError) || isRecoverable(error)) return false;
-    return !this.isProven || isPermissionMissing(error) || /slot|shard/i.test(String(error.cause));
-  }
+function isRefusal(error: unknown): error is ServerRefusedError {
+  return error instanceof ServerRefusedError && !isRecoverable(error);
+}
+
+function namesKeys(error: ServerRefusedError): boolean {
+  return isPermissionMissing(error) || /slot|shard/i.test(String(error.cause));
+}
+
+/** A further request for an attempt that is over would arrive after its release. */
+function assertWanted({ limits, subject }: Call, error: unknown): void {
+  if (limits.isCancelled?.()) throw new GivenUpError(subject, error);
 }

@@ -63,8 +63,8 @@ describe.each([
   });
 });
 
-test('a score that is no token stops no lock', async () => {
-  await command('ZADD', 'shared', '+inf', GROUP);
+test.each(['+inf', 2 ** 53 - 1])('the score %s, which is no token, stops no lock', async (score) => {
+  await command('ZADD', 'shared', score, GROUP);
   expect(await vote('a', A, 100)).toMatch(/^yes/);
 });
 

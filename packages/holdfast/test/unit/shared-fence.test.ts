@@ -1,0 +1,38 @@
+/** How an instance finds out whether a node lets scripts touch the shared fence. */
+import { expect, test } from 'vitest';
+import { failureError } from '../../src/failure/explain.ts';
+import { type FenceShare, SharedFence } from '../../src/store/redis/shared-fence.ts';
+
+const CALL = { limits: { deadlineAt: Infinity } };
+
+/** A node that answers with these errors, and then succeeds. `sent` says which requests named the key. */
+function nodeThatFails(...errors: string[]) {
+  const sent: boolean[] = [];
+  const send = async (share?: FenceShare) => {
+    sent.push(share !== undefined);
+    const text = errors.shift();
+    if (text !== undefined) throw failureError(new Error(text), undefined, 0);
+  };
+  return { sent, send, fence: new SharedFence('fences') };
+}
+
+test.each([
+  ['an error that passes', ['ERR Connection refused'], [true, true, true]],
+  ['an unknown error that stays', ['ERR not here', 'ERR not here'], [true, true, false, false]],
+  ['a refusal of the keys', ['CROSSSLOT Keys in request'], [true, false, false]],
+  ['a forbidden name', ['NOPERM no', 'NOPERM no'], [true, false, true]],
+  ['a full server', ['OOM command not allowed'], [true, true]],
+])('after %s, the key is dropped only if it was the cause', async (_, errors, expected) => {
+  const { fence, send, sent } = nodeThatFails(...errors);
+  await fence.run('7', CALL, send).catch(() => {});
+  await fence.run('7', CALL, send);
+  expect(sent).toEqual(expected);
+});
+
+test('a release names the key only after another script has run with it', async () => {
+  const { fence, send, sent } = nodeThatFails();
+  await fence.release('7', CALL, send);
+  await fence.run('7', CALL, send);
+  await fence.release('7', CALL, send);
+  expect(sent).toEqual([false, true, true]);
+});
