@@ -3,7 +3,7 @@
 import { runToEnd } from '@holdfast/example-common';
 import type { Market } from './cli/market.ts';
 import { cli } from './cli/program.ts';
-import { expectations } from './market/expectations.ts';
+import { claims, expectations } from './market/expectations.ts';
 import { findings } from './market/findings.ts';
 import { runMarket } from './market/market.ts';
 import { marketLegend, marketTable } from './market/table.ts';
@@ -13,6 +13,7 @@ const market: Market = {
   run: runMarket,
   table: marketTable,
   legend: marketLegend,
+  claims,
   expectations,
   findings,
 };

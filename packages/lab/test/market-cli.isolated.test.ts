@@ -22,6 +22,7 @@ const market: Market = {
   },
   table: ({ cells }, width) => `table of ${cells.length} in ${width}`,
   legend: () => ['what it is'],
+  claims: () => MARKET.claims,
   expectations: () => MARKET.expectations,
   findings: () => [],
 };
@@ -68,6 +69,22 @@ test('market --json prints one document, with the requested duration', async () 
     cells: [{}, { label: 'Holdfast, item' }],
     expectations: [{ holds: true }, { holds: false }],
   });
+});
+
+test("market --json keeps the network's rows out of cells and failures", async () => {
+  const { cells } = MARKET.result;
+  const network = {
+    cells: cells.map((cell) => ({ ...cell, roundTripMs: 2 })),
+    failures: [{ label: 'WATCH', load: { listers: 5, buyers: 5 }, roundTripMs: 2, reason: 'a worker died' }],
+  };
+  vi.spyOn(market, 'run').mockResolvedValue({
+    ...MARKET.result,
+    ...network,
+    cells: [...cells, ...network.cells],
+  });
+  const { code, stdout } = await run('market', '--json');
+  expect(JSON.parse(stdout)).toMatchObject({ cells, failures: [], network });
+  expect(code).toBe(1);
 });
 
 test('run --market puts the diagrams and the charts on one page', async () => {

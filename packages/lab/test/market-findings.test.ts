@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { expectations } from '../src/market/expectations.ts';
+import { claims, expectations } from '../src/market/expectations.ts';
 import { findings } from '../src/market/findings.ts';
 import type { Cell, MarketResult } from '../src/market/result.ts';
 import { STRATEGY_LABELS, type StrategyName } from '../src/market/strategies/index.ts';
@@ -89,9 +89,22 @@ test("the chapter's claims are checked on each network", () => {
     cell('watch', 50, 100, DISTANT),
     cell('chapter-market', 40, 100, DISTANT),
   );
-  expect(expectations(result).map(({ text }) => text)).toEqual([
+  expect(claims(result).map(({ text }) => text)).toEqual([
     expect.stringMatching(/^holds: .*no retries/),
     expect.stringMatching(/^holds: .*at 5\+5: 100 .* against 0 /),
     expect.stringMatching(/^does not hold: .*at 5\+5 over a round trip of 2 ms: 40 .* against 50 /),
   ]);
+});
+
+test("the expectations cover only loopback, and end with six comparisons of Holdfast with the chapter's lock", () => {
+  const ways = ['watch', 'chapter-market', 'holdfast-market', 'chapter-item', 'holdfast-item'] as const;
+  const loopback = ways.map((way) => cell(way, 100));
+  const said = expectations(resultOf(...loopback, ...ways.map((way) => cell(way, 50, 100, DISTANT))));
+  expect(said).toEqual(expectations(resultOf(...loopback)));
+  const figures = ['mean purchase latency', 'p99 purchase latency', 'operations per second'];
+  expect(said.slice(3).map(({ text }) => text.split('. Measured at 5+5: ')[0])).toEqual(
+    [...figures, ...figures].map(
+      (one) => `does not hold: we expect Holdfast to beat the chapter's lock in ${one}`,
+    ),
+  );
 });

@@ -53,7 +53,7 @@ describe('a short run of every strategy', () => {
       ...result,
       cells: result.cells.map((cell) => ({ ...cell, othersShare: 0 })),
     });
-    expect(said).toHaveLength(4);
+    expect(said).toHaveLength(9);
     for (const { holds, text, why } of said) {
       expect(text).toMatch(holds ? /^holds: .*\d/ : /^does not hold: .*\d/);
       expect(why === undefined).toBe(holds);

@@ -73,15 +73,18 @@ const cell = (label: string, operationsPerSecond: number): MarketReport['result'
   chapter: { operationsOver: 220_000, retries: 0, meanWaitMs: 3, under: true },
 });
 
+const VERDICTS = [
+  { holds: true, text: `Retries fall to 0 ${EVIL}` },
+  { holds: false, text: 'Holdfast is ahead.', why: `as ${EVIL}` },
+];
+
 export const MARKET: MarketReport = {
   result: {
     ...{ server: 'Redis 7.0.15', node: 'v20.19.0', cpus: 2, seconds: 5 },
     failures: [],
     cells: [cell(`WATCH ${EVIL}`, 400), cell('Holdfast, item', 4_000)],
   },
-  expectations: [
-    { holds: true, text: `Retries fall to 0 ${EVIL}` },
-    { holds: false, text: 'Holdfast is ahead.', why: `as ${EVIL}` },
-  ],
+  claims: VERDICTS,
+  expectations: VERDICTS,
   findings: [{ text: `One of them wins ${EVIL}`, why: `it is faster ${EVIL}` }],
 };

@@ -1,6 +1,6 @@
 /** `holdfast-lab market`. */
 import { bad, type Cleanup, dim, good, jsonDocument } from '@holdfast/example-common';
-import { type Setting, settingOf } from '../market/setting.ts';
+import { isLoopback, type Setting, settingOf } from '../market/setting.ts';
 import { wrap } from '../report/format.ts';
 import { chapterComparison } from '../report/market-comparison.ts';
 import type { Expectation, Finding, MarketFigures, MarketReport } from '../report/market-report.ts';
@@ -22,6 +22,7 @@ export interface Market {
   table(result: MarketFigures, width: number): string;
   /** The sentences that explain the table. */
   legend(result: MarketFigures): readonly string[];
+  claims(result: MarketFigures): readonly Expectation[];
   expectations(result: MarketFigures): readonly Expectation[];
   findings(result: MarketFigures): readonly Finding[];
 }
@@ -60,11 +61,22 @@ export async function measureMarket(
     if (now) progress.begin(`${now.label}, ${settingOf(now)}`);
   };
   const result = await market.run({ seconds, roundTripMs: roundTrip, onProgress });
-  return { result, expectations: market.expectations(result), findings: market.findings(result) };
+  return {
+    result,
+    claims: market.claims(result),
+    expectations: market.expectations(result),
+    findings: market.findings(result),
+  };
 }
 
-export function marketJson({ result, expectations, findings }: MarketReport): object {
-  return { ...result, expectations, findings };
+/** The network's rows have their own field, since scripts identify a row of `cells` by strategy and load. */
+export function marketJson({ result, expectations, claims, findings }: MarketReport): object {
+  const rows = (keep: (row: Setting) => boolean) => ({
+    cells: result.cells.filter(keep),
+    failures: result.failures.filter(keep),
+  });
+  const network = rows((row) => !isLoopback(row));
+  return { ...result, ...rows(isLoopback), expectations, network, claims, findings };
 }
 
 export function marketText(market: Market, report: MarketReport): string {

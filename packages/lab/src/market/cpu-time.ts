@@ -4,8 +4,7 @@ import type { Site } from './site.ts';
 
 export interface CpuTime {
   readonly serverUs: number;
-  /** Of this process and the proxy. They are neither traders nor other programs. */
-  readonly labUs: number;
+  readonly proxyUs: number;
   /** The time that all programs of this machine have used. */
   readonly machineBusyMs: number;
   /** The time that all processors could have given. */
@@ -16,8 +15,7 @@ export async function cpuTime({ redis, proxyUs }: Site): Promise<CpuTime> {
   const info = await redis.info('cpu');
   const seconds = (kind: string) =>
     Number(new RegExp(`^used_cpu_${kind}:([\\d.]+)`, 'm').exec(info)?.[1] ?? 0);
-  const own = process.cpuUsage();
-  const labUs = own.user + own.system + (await proxyUs());
+  const ofProxy = await proxyUs();
   const times = cpus().map((cpu) => cpu.times);
   const machineMs = times.reduce(
     (all, { user, nice, sys, irq, idle }) => all + user + nice + sys + irq + idle,
@@ -26,7 +24,7 @@ export async function cpuTime({ redis, proxyUs }: Site): Promise<CpuTime> {
   const idleMs = times.reduce((all, { idle }) => all + idle, 0);
   return {
     serverUs: (seconds('user') + seconds('sys')) * 1e6,
-    labUs,
+    proxyUs: ofProxy,
     machineBusyMs: machineMs - idleMs,
     machineMs,
   };
@@ -35,7 +33,7 @@ export async function cpuTime({ redis, proxyUs }: Site): Promise<CpuTime> {
 export function spent(from: CpuTime, to: CpuTime): CpuTime {
   return {
     serverUs: to.serverUs - from.serverUs,
-    labUs: to.labUs - from.labUs,
+    proxyUs: to.proxyUs - from.proxyUs,
     machineBusyMs: to.machineBusyMs - from.machineBusyMs,
     machineMs: to.machineMs - from.machineMs,
   };

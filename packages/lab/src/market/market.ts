@@ -83,7 +83,8 @@ export async function runMarket(options: MarketOptions = {}): Promise<MarketResu
   }
   onProgress({ done: of, of, now: undefined });
   const order = settings.map(settingOf);
-  cells.sort((a, b) => order.indexOf(settingOf(a)) - order.indexOf(settingOf(b)));
+  for (const rows of [cells, failures])
+    rows.sort((a, b) => order.indexOf(settingOf(a)) - order.indexOf(settingOf(b)));
   const machine = { server: site.label, node: process.version, cpus: availableParallelism() };
   return { ...machine, seconds, warmUpSeconds, cells, failures };
 }

@@ -46,8 +46,8 @@ export interface Cell {
   readonly serverUsPerOperation: number;
   readonly workersUsPerOperation: number;
   /**
-   * The parts of the machine's CPU time that the lab has used, with its server, traders and proxy, and
-   * (`othersShare`) all other programs.
+   * The parts of the machine's CPU time that the server and the traders have used, and (`othersShare`) all
+   * other programs. Over the network, `ownShare` includes the proxy.
    */
   readonly ownShare: number;
   readonly othersShare: number;

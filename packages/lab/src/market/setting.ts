@@ -7,6 +7,8 @@ export interface Setting {
   readonly roundTripMs?: number;
 }
 
+export const isLoopback = ({ roundTripMs }: Setting): boolean => roundTripMs === undefined;
+
 export function networkOf({ roundTripMs }: Setting): string {
   return roundTripMs === undefined ? 'on loopback' : `over a round trip of ${roundTripMs} ms`;
 }

@@ -19,8 +19,8 @@ export function summary(
   const retries = total(measured, 'retries');
   const all = total(measured, 'operations');
   const cpuMs = total(finished, 'cpuMs');
-  const { serverUs, labUs, machineBusyMs, machineMs } = processor;
-  const ownMs = cpuMs + (serverUs + labUs) / 1_000;
+  const { serverUs, proxyUs, machineBusyMs, machineMs } = processor;
+  const ownMs = cpuMs + (serverUs + (roundTripMs === undefined ? 0 : proxyUs)) / 1_000;
   const in60s = (count: number) => Math.round((count * 60) / seconds);
   const chapter = CHAPTER[way];
   return {

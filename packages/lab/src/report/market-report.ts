@@ -52,6 +52,9 @@ export interface Finding {
 
 export interface MarketReport {
   readonly result: MarketFigures;
+  /** The chapter's claims, on each network. */
+  readonly claims: readonly Expectation[];
+  /** Only in JSON. The terminal and the page show `claims` and `findings` instead. */
   readonly expectations: readonly Expectation[];
   readonly findings: readonly Finding[];
 }

@@ -32,12 +32,12 @@ export function marketCharts({ cells }: Pick<MarketFigures, 'cells'>): Chart[] {
 }
 
 /** The cells that failed, and then the expectations. */
-export function outcomesOf({ result, expectations }: MarketReport): Expectation[] {
+export function outcomesOf({ result, claims }: MarketReport): Expectation[] {
   const failed = result.failures.map((cell) => ({
     holds: false,
     text: `${cell.label} at ${settingOf(cell)} failed: ${cell.reason}`,
   }));
-  return [...failed, ...expectations];
+  return [...failed, ...claims];
 }
 
 export function marketSection(report: MarketReport): Markup {
