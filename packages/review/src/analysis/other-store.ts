@@ -1,6 +1,6 @@
 /** Many stores have `get`, `set` and `delete`. This tells from a call whether its store is Redis. */
-import type { Call } from '../syntax/code.ts';
-import { namesIn } from '../syntax/walk.ts';
+import type { Call, Unit } from '../syntax/code.ts';
+import { namesIn, walk } from '../syntax/walk.ts';
 import { words } from '../vocabulary.ts';
 import { declaredType } from './callee.ts';
 import { COLLECTION, type Command, setOptions } from './command.ts';
@@ -16,10 +16,10 @@ const REDIS_NAME = /redis|valkey|key ?db|jedis|lettuce|upstash|\brdb\b/;
 const CLIENT = /client|conn|cache|\b(r|rc|rds|kv|pipe(line)?|multi)\b/;
 const PRODUCT =
   /fire(store|base)|memcache|\betcd|consul\b|zookeeper|dynamo|mongo|couch(base|db)|hazelcast|prisma|\b(sync map|(local|session|async) storage|memory cache|kv namespace|open kv)\b|^(fs( promises)?|os|files?)$/;
-/** `db.collection('locks').doc(id)`, `lockRef` */
-const DOCUMENT =
-  /\b(doc|document|collection|ref|child)\(|(\b|_)(ref|doc(ument)?)\}$|[a-z](Ref|Doc(ument)?)\}$/;
-const GO_DOCUMENT = /\.(Doc|Collection)\(/;
+/** `db.collection('locks').doc(id)` */
+const DOCUMENT = /\b(doc|document|collection|ref|child)\(|\.(Doc|Collection)\(/;
+/** `lockRef`, `/locks/a`. A Redis client or key may look the same. */
+const DOCUMENT_NAME = /(\b|_)(ref|doc(ument)?)\}$|[a-z](Ref|Doc(ument)?)\}$|^(\/|https?:)/;
 
 export function storeOf(
   command: Command,
@@ -37,11 +37,18 @@ export function storeOf(
     ...types.map((type) => words(type)),
   ];
   const says = (pattern: RegExp): boolean => receiver.some((one) => pattern.test(one));
-  if (says(REDIS_NAME)) return 'redis';
+  if (says(REDIS_NAME) || clientsIn(scope.unit).has(receiverOf(call))) return 'redis';
   if (says(PRODUCT)) return 'other';
   if (of !== undefined && isDocument(of)) return 'other';
   if (says(CLIENT)) return 'redis';
-  if (hasOtherKey(command) || isGoMapDelete(call, scope, symbols)) return 'other';
+  if (isDocument(command.key) || command.key.is === 'object') return 'other';
+  if (isDefinedAsClient(call, scope, symbols)) return 'redis';
+  if (isGoMapDelete(call, scope, symbols)) return 'other';
+  if (
+    !symbols.usesRedis(scope.unit) &&
+    [of, command.key].some((one) => one && DOCUMENT_NAME.test(identity(one)))
+  )
+    return 'other';
   // Redis stores strings, but a wrapper may serialise the object.
   if (command.rest[0]?.value.is === 'object' && !/store|storage/i.test(receiver.join())) return 'unconfirmed';
   const mayBeWrapper = symbols.functions(call.name, scope.unit).some(({ unit }) => symbols.usesRedis(unit));
@@ -64,12 +71,41 @@ function typesOf({ of }: Call, scope: Scope, symbols: SymbolTable): readonly str
   return type === undefined ? [] : [type];
 }
 
-const isDocument = (value: Value): boolean =>
-  value.is === 'unknown' && (DOCUMENT.test(identity(value)) || GO_DOCUMENT.test(value.name));
+const isDocument = (value: Value): boolean => value.is === 'unknown' && DOCUMENT.test(value.name);
 
-/** The key is a document, a query or a path. */
-function hasOtherKey({ key }: Command): boolean {
-  return isDocument(key) || key.is === 'object' || /^(\/|https?:)/.test(identity(key));
+const receiverOf = ({ of }: Call): string => namesIn(of).join('.');
+const clients = new WeakMap<Unit, ReadonlySet<string>>();
+
+/** The receivers to which the file sends a command that only Redis has. */
+function clientsIn(unit: Unit): ReadonlySet<string> {
+  const known = clients.get(unit);
+  if (known !== undefined) return known;
+  const found = new Set<string>();
+  for (const body of [unit.top, ...unit.functions.map((fn) => fn.body)])
+    walk(body, (code) => {
+      if (code.is === 'call' && isRedisOnly(code)) found.add(receiverOf(code));
+    });
+  clients.set(unit, found);
+  return found;
+}
+
+const isRedisOnly = (call: Call): boolean =>
+  call.of !== undefined &&
+  (/^(set_?nx|eval|p?setex$)/i.test(call.name) ||
+    (/^set/i.test(call.name) && namesIn(call).some((name) => /^nx$/i.test(name))));
+
+/** `export const db = new Redis()`, in any file. */
+function isDefinedAsClient({ of }: Call, { unit }: Scope, symbols: SymbolTable): boolean {
+  return (
+    of?.is === 'name' &&
+    symbols
+      .constants(of.name, unit)
+      .some(
+        (one) =>
+          REDIS_NAME.test(words(...namesIn(one.code))) ||
+          (one.code.is === 'call' && one.code.name === 'createClient' && symbols.usesRedis(one.unit)),
+      )
+  );
 }
 
 /** Go's clients call it `Del`. Their wrappers take a context, are named like a store, or are in the project. */

@@ -84,6 +84,11 @@ export class SymbolTable {
     return found?.unit === unit || /[A-Z_]|.{9}/.test(name) ? found : undefined;
   }
 
+  /** All top-level definitions of this name that the unit's language can import. */
+  constants(name: string, unit: Unit): readonly Definition[] {
+    return this.#constants.get(scoped(name, unit)) ?? [];
+  }
+
   /** The declared types of the fields of this name, in any class. */
   fieldTypes(name: string, unit: Unit): readonly string[] {
     return this.#fieldTypes.get(scoped(name, unit)) ?? [];
