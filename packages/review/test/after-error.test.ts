@@ -22,7 +22,7 @@ async function verdictOn(extension: string, text: string): Promise<string> {
 const UNLOCK = `"if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"`;
 const SET = "await redis.set('lock:a', token, 'PX', 9000, 'NX')";
 const PAUSE = 'await new Promise((resolve) => setTimeout(resolve, 50));';
-const lock = (attempt: string, onError: string): string => `
+const lock = (attempt: string, onError: string): string => `enum Got { Yes, Busy, Down }
 async function acquireLock(token) { try { ${attempt} } catch (error) { log.warn(error); return ${onError}; } }
 const releaseLock = (token) => redis.eval(${UNLOCK}, 1, 'lock:a', token);`;
 const caller = (body: string, acquire = 'acquireLock'): string =>
@@ -46,7 +46,7 @@ describe.each([
     [`countAttempt(); if (!got) return; try { await pay(id); } ${RELEASE}`, 'clear'],
     [`if (!got) throw new Busy(); try { await pay(id); } ${RELEASE}`, 'clear'],
   ] as const)('%s: %s', async ([body, verdict]) => {
-    expect(await verdictOn('js', lock(attempt, 'null') + caller(body))).toBe(verdict);
+    expect(await verdictOn('ts', lock(attempt, 'null') + caller(body))).toBe(verdict);
   });
 });
 
@@ -69,7 +69,7 @@ test.for([
   ],
   ['a refusal', TRIES, 'null', `try { if (got) pay(id); respond(); } ${RELEASE}`, 'clear'],
 ] as const)('the error is %s: %#', async ([, attempt, onError, body, verdict]) => {
-  expect(await verdictOn('js', lock(attempt, onError) + caller(body))).toBe(verdict);
+  expect(await verdictOn('ts', lock(attempt, onError) + caller(body))).toBe(verdict);
 });
 
 test.for([
@@ -81,7 +81,7 @@ test.for([
 ] as const)(
   'without a caller, an error has to look like a refusal: %#',
   async ([attempt, onError, verdict]) => {
-    expect(await verdictOn('js', lock(attempt, onError))).toBe(verdict);
+    expect(await verdictOn('ts', lock(attempt, onError))).toBe(verdict);
   },
 );
 
@@ -90,7 +90,7 @@ test.for([
   ['if (!got) return; pay(id);', 'clear'],
 ] as const)('a caller behind an interface: %s', async ([body, verdict]) => {
   const other = 'class Other { acquireLock(token) { return token; } }';
-  expect(await verdictOn('js', lock(TRIES, 'null') + other + caller(body, 'locks.acquireLock'))).toBe(
+  expect(await verdictOn('ts', lock(TRIES, 'null') + other + caller(body, 'locks.acquireLock'))).toBe(
     verdict,
   );
 });

@@ -242,15 +242,19 @@ export class Names {
     const constant = owner?.fields.get(code.name);
     const unit = owner && symbols.unitOf(owner);
     // Python's `enum.auto()`
-    if (constant?.is === 'call' && constant.name === 'auto') return unknown(`${owner?.name}.${code.name}`);
+    const isAuto = constant?.is === 'call' && constant.name === 'auto';
+    if (owner && isAuto) return { is: 'unknown', name: `${owner.name}.${code.name}`, enum: owner.name };
     if (constant !== undefined && unit !== undefined)
       return this.#initial(code.name, this.constant(constant, unit, owner), unit, owner) ?? NULL;
-    return (
+    const value =
       entry(of, code.name) ??
       // `process.env.TTL` is not the project's constant `TTL`.
       (of.is === 'unknown' && !of.name.endsWith('.env') ? this.#property(code.name, scope) : undefined) ??
-      this.#typed(memberOf(of, code.name), code.name, scope)
-    );
+      this.#typed(memberOf(of, code.name), code.name, scope);
+    const holder = 'name' in code.of ? code.of.name : '';
+    return value.is === 'unknown' && symbols.isEnumMember(holder, code.name, scope.unit)
+      ? { ...value, enum: holder }
+      : value;
   }
 
   /**

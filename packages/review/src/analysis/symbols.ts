@@ -36,6 +36,7 @@ export class SymbolTable {
   readonly #constants = new Map<string, Definition[]>();
   readonly #aliases = new Map<string, { readonly unit: Unit; readonly command: string }[]>();
   readonly #fieldTypes = new Map<string, string[]>();
+  readonly #enumMembers = new Set<string>();
   readonly #assignments = new Map<Unit, Map<string, Code[]>>();
 
   constructor(project: Project) {
@@ -46,6 +47,7 @@ export class SymbolTable {
       for (const one of unit.classes) push(this.#classes, scoped(one.name, unit), { unit, class: one });
       for (const [name, code] of unit.constants)
         if (!isImport(code)) push(this.#constants, scoped(name, unit), { unit, code });
+      for (const member of unit.enumMembers) this.#enumMembers.add(scoped(member, unit));
       this.#index(unit);
     }
   }
@@ -92,6 +94,10 @@ export class SymbolTable {
   /** The declared types of the fields of this name, in any class. */
   fieldTypes(name: string, unit: Unit): readonly string[] {
     return this.#fieldTypes.get(scoped(name, unit)) ?? [];
+  }
+
+  isEnumMember(owner: string, name: string, unit: Unit): boolean {
+    return this.#enumMembers.has(scoped(`${owner}.${name}`, unit));
   }
 
   unitOf(wanted: Class): Unit | undefined {

@@ -33,6 +33,8 @@ export type Value =
       readonly origin?: Origin;
       /** The key of the collection whose members it lists. */
       readonly membersOf?: string;
+      /** The declared enum of which it is a member. */
+      readonly enum?: string;
     }
   /** A unique random token. */
   | { readonly is: 'random' }
@@ -206,12 +208,8 @@ export function same(one: Value, other: Value): boolean | undefined {
   if (never(a, b) || never(b, a)) return false;
   if (a.is !== 'unknown' || b.is !== 'unknown') return undefined;
   if (a.name === b.name) return true;
-  const [x, y] = [a, b].map(({ name }) => ENUM_MEMBER.exec(name)?.[1]);
-  return x !== undefined && x === y ? false : undefined;
+  return a.enum !== undefined && a.enum === b.enum ? false : undefined;
 }
-
-/** `Outcome.GRANTED`. Classes of settings are written in the same way. */
-const ENUM_MEMBER = /^(?!.*(?:Config|Settings|Env|ENV)\w*\.)((?:\w+\.)*[A-Z]\w*)\.[A-Z]\w*$/;
 
 /** Whether the value contains a random or time-based part. */
 export function contains(value: Value, is: Value['is']): boolean {

@@ -158,6 +158,8 @@ export interface Unit {
   /** Named functions that are declared inside other functions. */
   readonly nested: Fn[];
   readonly classes: Class[];
+  /** `Enum.Member`, for each member that differs from the others of its enum. */
+  readonly enumMembers: Set<string>;
   /** For a name that is imported from a relative path, that path without its extension (JavaScript). */
   readonly imports: Map<string, string>;
   /** The top-level code. */

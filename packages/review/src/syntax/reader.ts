@@ -1,5 +1,6 @@
 /** Translates a parser's tree into `Code` by the rules of its language, one rule for each type of node. */
 import type { Class, Code, Fn, Language, Parameter, Unit } from './code.ts';
+import { enumMembersOf } from './enums.ts';
 import { named, type Tree } from './tree.ts';
 
 export type Rule = (tree: Tree, reader: Reader) => Code;
@@ -39,6 +40,7 @@ export class Reader {
       nested: [],
       imports: new Map(),
       classes: [],
+      enumMembers: new Set(),
       top: { is: 'nothing', line: 1 },
     };
   }
@@ -58,6 +60,7 @@ export class Reader {
   /** A node type without a rule becomes the sequence of its children. */
   code(tree: Tree | undefined): Code {
     if (tree === undefined) return { is: 'nothing', line: 0 };
+    for (const member of enumMembersOf(tree, (one) => this.text(one))) this.unit.enumMembers.add(member);
     const rule = this.#rules[tree.type];
     if (rule !== undefined) return rule(tree, this);
     const parts = named(tree);

@@ -144,12 +144,9 @@ function enumMember(tree: Tree, reader: Reader): Code | undefined {
   if (tree.type !== 'const_spec' || !/^(iota( *\+ *1)?)?$/.test(reader.text(field(tree, 'value'))))
     return undefined;
   const { line } = tree;
-  return {
-    is: 'member',
-    of: { is: 'name', name: 'Iota', line },
-    name: `N${reader.text(field(tree, 'name'))}`,
-    line,
-  };
+  const name = `N${reader.text(field(tree, 'name'))}`;
+  reader.unit.enumMembers.add(`Iota.${name}`);
+  return { is: 'member', of: { is: 'name', name: 'Iota', line }, name, line };
 }
 
 /** A `sync.Map` is ready for use without an initialiser. */
