@@ -36,6 +36,8 @@ test.for([
   [PLAIN, 'Mutex("a", ttl=9)', 'yes'],
   [PLAIN, 'Child("a", 1, 9)', 'yes'],
   [PLAIN, 'Mutex("a", **options)', 'unknown'],
+  [PLAIN, 'Mutex("a", **DAILY)', 'unknown'],
+  [PLAIN, 'Mutex(*spec)', 'unknown'],
   ['self.ttl = int(ttl) if ttl else None', 'Mutex("a")', 'no'],
   ['self.ttl = int(ttl) if ttl else None', 'Mutex("a", ttl=9)', 'yes'],
 ] as const)('a constructor with %j, used as %j: %s', async ([body, use, timeout]) => {
@@ -50,6 +52,21 @@ def job(options):
     ${use ? `if ${use}.acquire(): work()` : 'pass'}
 `;
   expect(await timeoutsIn('py', code)).toBe(timeout);
+});
+
+test.for([
+  ['mutex = Mutex()\n    mutex.ttl = 30', '', 'unknown'],
+  ['mutex = Short()', 'class Short(Mutex):\n    @property\n    def ttl(self):\n        return 30', 'unknown'],
+  ['mutex = Mutex()', 'class Cache:\n    def __init__(self):\n        self.ttl = 30', 'no'],
+] as const)('a default that another file may replace: %j', async ([use, other, timeout]) => {
+  const mutex = `class Mutex:
+    def __init__(self, ttl=None):
+        self.ttl = ttl
+    def acquire(self):
+        return redis.set("lock:a", uuid4(), nx=True, ex=self.ttl)
+`;
+  const job = `${other}\ndef job():\n    ${use}\n    if mutex.acquire(): work()\n`;
+  expect(await timeoutsIn('py', mutex, job)).toBe(timeout);
 });
 
 const DECORATORS = {
@@ -77,6 +94,8 @@ test.for([
   [['"a"'], 'no'],
   [['"a", 9', '"b", timeout=60'], 'yes'],
   [['"a", 9', '"b"'], 'no'],
+  [['"a", 9', '"b", **DAILY'], 'unknown'],
+  [['*spec'], 'unknown'],
   [['"a", 9', '"b", settings.TTL'], 'unknown'],
 ] as const)('a decorator that other files use with %j: %s', async ([uses, timeout]) => {
   const files = uses.map((args) => `@app.task\n@alone(${args})\ndef job():\n    work()\n`);

@@ -46,7 +46,11 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
   return interpreter.all([...of, ...call.args.map(({ value }) => value)], state, scope, (values, next) => {
     const receiver = call.of ? values[0] : undefined;
     const args = call.args.map(
-      ({ name }, i): Arg => ({ ...(name && { name }), value: checked(values[i + of.length] ?? NULL, next) }),
+      ({ name, value: { spread } }, i): Arg => ({
+        ...(name && { name }),
+        ...(spread && { spread }),
+        value: checked(values[i + of.length] ?? NULL, next),
+      }),
     );
     const operands = spellsEval(call) ? commandWords(args) : args;
     const outcomes = callWith({ interpreter, call, of: receiver, args: operands, state: next, scope });

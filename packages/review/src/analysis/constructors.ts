@@ -1,7 +1,8 @@
 /** What a constructor does with the expiry that it is given. */
-import type { Class, Code, Parameter } from '../syntax/code.ts';
+import type { Class, Code, Parameter, Unit } from '../syntax/code.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { DURATION } from '../vocabulary.ts';
+import type { SymbolTable } from './symbols.ts';
 import type { Arg } from './value.ts';
 
 export interface Derivation {
@@ -55,10 +56,28 @@ function derive(setUp: Code, field: string): Derivation | undefined {
 
 /** The default of a duration that these arguments leave out. One that was spread into them may yet supply it. */
 export function omittedDefault({ name, byDefault }: Parameter, args: readonly Arg[]): Code | undefined {
-  const maySpread = ({ name: label, value }: Arg): boolean =>
-    label === undefined &&
-    (value.is === 'object' ||
-      value.is === 'list' ||
-      (value.is === 'unknown' && /(args|opt(ion)?s|params|config|settings|kw)\W*$/i.test(value.name)));
-  return DURATION.test(name) && !args.some(maySpread) ? byDefault : undefined;
+  // Ruby takes a trailing hash as keyword arguments.
+  const maySupply = ({ name: label, value, spread }: Arg): boolean =>
+    spread === true || (label === undefined && (value.is === 'object' || value.is === 'list'));
+  return DURATION.test(name) && !args.some(maySupply) ? byDefault : undefined;
+}
+
+/** Whether code outside the class may replace a duration that its constructor has stored. */
+export function mayBeReplaced(owner: Class, unit: Unit, symbols: SymbolTable): boolean {
+  const names = [...owner.fields.keys(), ...owner.parameters.map(({ name }) => name)];
+  const subclasses = symbols.subclasses(owner, unit);
+  return names.some(
+    (name) =>
+      DURATION.test(name) &&
+      (symbols.isAssignedFromOutside(name, unit) || subclasses.some((one) => defines(one, name))),
+  );
+}
+
+function defines({ fields, methods }: Class, name: string): boolean {
+  let assigns = false;
+  for (const { body } of methods.values())
+    walk(body, (code) => {
+      assigns ||= code.is === 'assign' && code.target.is === 'member' && code.target.name === name;
+    });
+  return assigns || fields.has(name) || methods.has(name);
 }

@@ -1,15 +1,16 @@
 /** Applies the project's decorators, so that a lock in one is judged with the expiry that each use gives it. */
 import { groupBy } from '../multimap.ts';
-import type { Code, Fn, Unit } from '../syntax/code.ts';
+import type { Argument, Code, Fn, Unit } from '../syntax/code.ts';
 import { call, callOf } from '../syntax/common.ts';
 import { definesFunction } from '../syntax/walk.ts';
+import { DURATION } from '../vocabulary.ts';
 import type { Interpreter, Path } from './interpreter.ts';
 
 /** The paths through the wrappers that the unit's decorators return. */
 export function decoratedPaths(unit: Unit, interpreter: Interpreter): Path[] {
   const uses = unit.functions.flatMap(({ decoratedBy = [] }) => decoratedBy);
   return uses.flatMap((decorator) => {
-    const body = applicationOf(decorator, unit, interpreter);
+    const body = applicationOf(withSpreadDurations(decorator, unit, interpreter), unit, interpreter);
     if (body === undefined) return [];
     const paths = interpreter.paths({
       name: '',
@@ -25,6 +26,18 @@ export function decoratedPaths(unit: Unit, interpreter: Interpreter): Path[] {
       return own.map((path) => ({ ...path, entry }));
     });
   });
+}
+
+/** `@alone(*spec)` may supply any duration that it does not name, so no default applies. */
+function withSpreadDurations(decorator: Code, unit: Unit, { symbols }: Interpreter): Code {
+  if (decorator.is !== 'call' || !decorator.args.some(({ value }) => value.spread)) return decorator;
+  const { name, args, line } = decorator;
+  const supplied = symbols
+    .functions(name, unit)
+    .flatMap(({ parameters }) => parameters)
+    .filter((one) => DURATION.test(one.name) && !args.some((arg) => arg.name === one.name))
+    .map((one): Argument => ({ name: one.name, value: { is: 'name', name: `spread ${one.name}`, line } }));
+  return { ...decorator, args: [...args, ...supplied] };
 }
 
 /** The code that makes the wrapper, if the decorator may take a lock. The wrapper then runs as an escaping closure. */

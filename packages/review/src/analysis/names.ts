@@ -6,7 +6,7 @@ import { amountOf, amountOfType, weakest, withAmount, withDefault } from './amou
 import { methodOf } from './callee.ts';
 import { call } from './calls.ts';
 import { COLLECTION } from './command.ts';
-import { derivationOf, omittedDefault } from './constructors.ts';
+import { derivationOf, mayBeReplaced, omittedDefault } from './constructors.ts';
 import type { Interpreter } from './interpreter.ts';
 import { entry, memberOf, part } from './operators.ts';
 import { isSettingsType, originOf, withOrigin } from './origin.ts';
@@ -326,7 +326,8 @@ export class Names {
   /** The value of a constructor's parameter for which `self`, if it is known, has no argument. */
   #omitted(parameter: Parameter, unit: Unit, owner: Class | undefined, self: Value | undefined): Value {
     const byDefault = self?.is === 'instance' ? omittedDefault(parameter, self.args) : undefined;
-    return byDefault ? this.constant(byDefault, unit, owner) : this.argument(parameter, unit, owner);
+    const isFinal = byDefault && !(owner && mayBeReplaced(owner, unit, this.#interpreter.symbols));
+    return isFinal ? this.constant(byDefault, unit, owner) : this.argument(parameter, unit, owner);
   }
 
   /** Evaluates a constant once, without side effects. */

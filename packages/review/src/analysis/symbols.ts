@@ -36,6 +36,8 @@ export class SymbolTable {
   readonly #constants = new Map<string, Definition[]>();
   readonly #aliases = new Map<string, { readonly unit: Unit; readonly command: string }[]>();
   readonly #fieldTypes = new Map<string, string[]>();
+  readonly #assignedFromOutside = new Set<string>();
+  readonly #children = new Map<string, Class[]>();
   readonly #enumMembers = new Set<string>();
   readonly #assignments = new Map<Unit, Map<string, Code[]>>();
 
@@ -94,6 +96,19 @@ export class SymbolTable {
   /** The declared types of the fields of this name, in any class. */
   fieldTypes(name: string, unit: Unit): readonly string[] {
     return this.#fieldTypes.get(scoped(name, unit)) ?? [];
+  }
+
+  /** Whether any file assigns to this property of another object, as in `lock.ttl = 30`. */
+  isAssignedFromOutside(name: string, unit: Unit): boolean {
+    return this.#assignedFromOutside.has(scoped(name, unit));
+  }
+
+  /** The direct and indirect subclasses, found by name. */
+  subclasses(base: Class, unit: Unit): Class[] {
+    const found = new Set([base]);
+    for (const { name } of found)
+      for (const one of this.#children.get(scoped(name, unit)) ?? []) found.add(one);
+    return [...found].slice(1);
   }
 
   isEnumMember(owner: string, name: string, unit: Unit): boolean {
@@ -168,6 +183,8 @@ export class SymbolTable {
     const visit = (code: Code): void => {
       if (code.is === 'assign' && (code.target.is === 'name' || code.target.is === 'member')) {
         define(code.target.name, code.value);
+        if (code.target.is === 'member' && code.target.of.is !== 'self')
+          this.#assignedFromOutside.add(scoped(code.target.name, unit));
         if (!code.declares) push(assignments, code.target.name, code.value);
         // A script in a local variable may initialise a field, which is evaluated without its function.
         else if (holdsScript(code.value) && !unit.constants.has(code.target.name))
@@ -190,6 +207,7 @@ export class SymbolTable {
     for (const fn of unit.functions) if (fn.owner !== undefined) walk(fn.body, visit);
     for (const one of unit.classes) {
       this.#owners.set(one, unit);
+      for (const parent of one.parents) push(this.#children, scoped(parent, unit), one);
       for (const [name, type] of one.types) push(this.#fieldTypes, scoped(name, unit), type);
       for (const [name, code] of one.fields) define(name, code);
     }

@@ -89,6 +89,8 @@ export type Value =
   | { readonly is: 'batch' };
 
 export interface Arg {
+  /** It stands for any number of arguments. */
+  readonly spread?: true;
   readonly name?: string;
   readonly value: Value;
 }

@@ -3,6 +3,8 @@
 interface Node {
   /** The first line, 1-based. */
   readonly line: number;
+  /** `...items`, `*items`, `**options` */
+  readonly spread?: true;
 }
 
 export interface Argument {

@@ -19,6 +19,9 @@ interface NewFunction {
   readonly owner?: Class;
 }
 
+const SPREAD =
+  /^(spread_(element|expression)|(list|dictionary)_splat|(hash_)?splat_argument|variadic_unpacking)$/;
+
 export class Reader {
   readonly unit: Unit;
   readonly #source: string;
@@ -61,6 +64,11 @@ export class Reader {
   code(tree: Tree | undefined): Code {
     if (tree === undefined) return { is: 'nothing', line: 0 };
     for (const member of enumMembersOf(tree, (one) => this.text(one))) this.unit.enumMembers.add(member);
+    const code = this.#translate(tree);
+    return SPREAD.test(tree.type) ? { ...code, spread: true } : code;
+  }
+
+  #translate(tree: Tree): Code {
     const rule = this.#rules[tree.type];
     if (rule !== undefined) return rule(tree, this);
     const parts = named(tree);
