@@ -7,10 +7,13 @@ import type { NamedScript } from './inventory/scripts.ts';
 import { groupBy } from './multimap.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { isChange } from './rules/permit-use.ts';
-import { NOT_A_LOCK, words } from './vocabulary.ts';
+import { LOCK, NOT_A_LOCK, SEMAPHORE, words } from './vocabulary.ts';
 
 const COMMAND_NOTE = 'it was judged by its arguments alone, since the call could not be traced to a client';
 const SCRIPT_NOTE = 'it was judged by its script alone, since no call that runs the script was found';
+
+export const isUntiedNote = (note: string | undefined): boolean =>
+  note === COMMAND_NOTE || note === SCRIPT_NOTE;
 
 /** If it does not show a lock, its candidate is triaged like any other that was not traced. */
 function untied(verdict: Verdict, note: string): Verdict[] {
@@ -38,11 +41,14 @@ export function judgeUnsentScripts(
   );
   return groupBy(unsent, subjectOf).flatMap((related, subject) => {
     if (related.every((script) => firstWriteOf(script) === undefined)) return [];
-    const paths = related.flatMap((script) => {
-      const line = script.line - 1 + (firstWriteOf(script) ?? firstRemovalOf(script));
-      const entry = scriptEntry(script, line, subject, interpreter.names);
-      return entry ? interpreter.paths(entry) : [];
-    });
+    if (!related.some(isNamedLikeLock)) return [];
+    const paths = related
+      .filter((script) => !mayDeleteOtherKey(script))
+      .flatMap((script) => {
+        const line = script.line - 1 + (firstWriteOf(script) ?? firstRemovalOf(script));
+        const entry = scriptEntry(script, line, subject, interpreter.names);
+        return entry ? interpreter.paths(entry) : [];
+      });
     return judge(
       paths,
       () => [],
@@ -51,6 +57,23 @@ export function judgeUnsentScripts(
       .filter((verdict) => !mayLimitRate(verdict, paths))
       .flatMap((verdict) => untied({ ...verdict, key: '{…}' }, SCRIPT_NOTE));
   });
+}
+
+/** A room or a seat is also entered and left, and an account is also locked. */
+function isNamedLikeLock({ holder, name, file }: NamedScript): boolean {
+  const names = words(holder, name, basename(file));
+  if (/\bacquire/.test(names) || SEMAPHORE.test(names)) return true;
+  return LOCK.test(names) && !NOT_A_LOCK.test(names) && !/\b(account|user|login)\b/.test(names);
+}
+
+/** Nothing shows which of several keys is the lock, or what a cleanup script is run on. */
+function mayDeleteOtherKey(script: NamedScript): boolean {
+  const source = script.literals.join('');
+  return (
+    firstWriteOf(script) === undefined &&
+    /['"](del|unlink)['"]/i.test(source) &&
+    (/KEYS\[(?!1\])/.test(source) || /\b(clean(up)?|prune)\b/.test(words(script.name)))
+  );
 }
 
 const firstWriteOf = ({ file, literals, name }: NamedScript): number | undefined =>

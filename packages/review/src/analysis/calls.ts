@@ -25,6 +25,7 @@ import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
+import { sendsAsWritten } from './sends-as-written.ts';
 import { familyOf } from './symbols.ts';
 import { successAfterError } from './tries.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from './value.ts';
@@ -137,6 +138,7 @@ function spelledCall(invocation: Invocation, held: Value | undefined): Attempt {
   if (fn && (fn.forwards || callGraph.sends(fn) || mentionsOption(fn))) return undefined;
   if (symbols.functions(call.name, scope.unit).some(({ forwards }) => forwards?.verbatim === false))
     return undefined;
+  if (!sendsAsWritten(call, scope.fn)) return undefined;
   const command = commandOf('call', undefined, commandWords(args, { takesRest: !fn }), scope.unit.language);
   if (command === undefined) return undefined;
   interpreter.untiedCalls.add(`${scope.unit.path}:${call.line}`);

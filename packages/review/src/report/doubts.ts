@@ -1,6 +1,7 @@
 /** The places that make a review inconclusive, each with what to check. Every format lists these. */
 import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
+import { isUntiedNote } from '../untied.ts';
 import { entries, ranked } from './summary.ts';
 import { unreadPlaces } from './unread.ts';
 
@@ -22,6 +23,8 @@ const CHECKS = {
   possible: 'Check whether it is a lock, and if so, that it expires and that only its holder releases it.',
 };
 
+const UNTIED_CHECK = 'Check that it reaches Redis as it is written, and that its callers act on the reply.';
+
 export function doubtsOf(scan: Scan): Doubt[] {
   const { inventory, inTests } = scan;
   const about = (entry: InventoryEntry, kind: keyof typeof CHECKS, reason = ''): Doubt => ({
@@ -29,7 +32,9 @@ export function doubtsOf(scan: Scan): Doubt[] {
     file: entry.file,
     line: entry.line,
     reason,
-    check: (kind === 'timeout' && entry.check) || CHECKS[kind],
+    check:
+      (kind === 'timeout' && entry.check) ||
+      (kind === 'note' && isUntiedNote(reason) ? UNTIED_CHECK : CHECKS[kind]),
     entry,
   });
   const judged = entries(scan, 'judged');
