@@ -43,6 +43,11 @@ describe.each([
     [`try { await pay(id); } ${RELEASE}`, 'fails-open'],
     [`if (got) startHeartbeat(); try { await load(id); await pay(id); } ${RELEASE}`, 'fails-open'],
     [`try { await pay(id, got); } ${RELEASE}`, 'doubt'],
+    [`if (!got) process.exit(1); try { await pay(id); } ${RELEASE}`, 'clear'],
+    [`try { await pay(id); } ${RELEASE} process.exit(0);`, 'fails-open'],
+    [`assert(got); try { await pay(id); } ${RELEASE}`, 'clear'],
+    [`mustHave(got); try { await pay(id); } ${RELEASE}`, 'doubt'],
+    [`if (!got) ctx.throw(503); try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`countAttempt(); if (!got) return; try { await pay(id); } ${RELEASE}`, 'clear'],
     [`if (!got) throw new Busy(); try { await pay(id); } ${RELEASE}`, 'clear'],
   ] as const)('%s: %s', async ([body, verdict]) => {
@@ -151,4 +156,30 @@ test('a quorum that counts an error as a refusal does not fail open', async () =
 }
 export async function job(nodes) { if (await acquireLock(nodes, uuid())) pay(); }`;
   expect(await verdictOn('js', code)).not.toContain('fails-open');
+});
+
+test.for([
+  ['assert token is not None', 'clear'],
+  ['assert name', 'fails-open'],
+  ['if not token: sys.exit(1)', 'clear'],
+  ['if not token: logger.fatal("no lock")', 'fails-open'],
+  ['if not token: task.retry(countdown=5)', 'doubt'],
+  ['if token: counters[name] += 1', 'doubt'],
+  ['if token: redis.hset("state", name, 1)', 'doubt'],
+] as const)('a caller that first runs `%s`: %s', async ([statement, verdict]) => {
+  const code = `def acquire_lock():
+    token = uuid4()
+    try:
+        while not redis.set("lock:a", token, nx=True, ex=9):
+            time.sleep(1)
+        return token
+    except RedisError:
+        return None
+def job(task, name):
+    token = acquire_lock()
+    ${statement}
+    render(name)
+    redis.eval(${UNLOCK}, 1, "lock:a", token)
+`;
+  expect(await verdictOn('py', code)).toBe(verdict);
 });

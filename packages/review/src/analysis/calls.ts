@@ -26,6 +26,7 @@ import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
 import { sendsAsWritten } from './sends-as-written.ts';
+import { withStop } from './stops.ts';
 import { familyOf } from './symbols.ts';
 import { successAfterError } from './tries.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from './value.ts';
@@ -110,7 +111,7 @@ function callWith(invocation: Invocation): Outcome[] {
     watchCall(invocation) ??
     optionBuilderCall(invocation) ??
     commandCall(invocation, alias ?? call.name) ??
-    languageCall(interpreter, call, of, args, state, scope)
+    languageCall(interpreter, call, of, args, withStop(interpreter, call, args, state, scope), scope)
   );
 }
 

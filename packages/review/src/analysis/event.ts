@@ -65,6 +65,7 @@ export type Event =
         | 'look'
         | 'clean'
         | 'wait'
+        | 'stop'
         | 'again'
         | 'agree'
         | 'offline';

@@ -3,6 +3,7 @@ import { callStack } from '../analysis/event.ts';
 import { identity, truth } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
 import type { Fn } from '../syntax/code.ts';
+import { namesIn, walk } from '../syntax/walk.ts';
 import { ACQUIRE, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { fallsBack } from './fallback.ts';
 import { type Hold, releases, workId } from './hold.ts';
@@ -74,12 +75,13 @@ export function proceeding(holds: readonly Hold[]): Proceeding | undefined {
   const isTraced =
     !holds.some(({ shallow, truncated }) => shallow || truncated) &&
     won.every((one) => releases(one) || one.readsKey || repeats(one, last));
+  const isUnguarded = errors.some((one) => doesAny(one) && !mayBeStopped(one, work, won));
   const done = work.filter((call) => errors.some((one) => repeats(one, call)));
   const isOnlyForHolders = (call: Work): boolean =>
     refused.length > 0 &&
     !refused.some((one) => repeats(one, call)) &&
     errors.some(({ works }) => works.has(workId(call)));
-  if (done.some(isOnlyForHolders)) return { hold, isSure: isTraced };
+  if (done.some(isOnlyForHolders)) return { hold, isSure: isTraced && isUnguarded };
   if (done.length < work.length)
     // Without a refusal to compare with, a last call that both make may or may not be the protected work.
     return refused.length === 0 && done.includes(last) ? { hold, isSure: false } : undefined;
@@ -89,7 +91,45 @@ export function proceeding(holds: readonly Hold[]): Proceeding | undefined {
   const isUnaware = work.some((call) =>
     errors.some(({ calls }) => calls.some((one) => isSameCall(one, call))),
   );
-  return { hold, isSure: isTraced && isUnaware && (isReleased || isSkipped) };
+  const isProtected = isSkipped || (isReleased && !holdersChangeMore(hold, won));
+  return { hold, isSure: isTraced && isUnguarded && isUnaware && isProtected };
+}
+
+/** Before the work, it makes a call that no holder makes with these arguments. That call may throw. */
+function mayBeStopped({ calls }: Hold, work: readonly Work[], won: readonly Hold[]): boolean {
+  const last = calls.findLastIndex((call) =>
+    work.some((one) => workId(one) === workId(call) || isSameCall(one, call)),
+  );
+  const usual = won.flatMap((hold) => hold.calls);
+  return calls.slice(0, last).some((call) => !usual.some((one) => isSameCall(one, call)));
+}
+
+/** Only holders send some command or make some assignment, so the calls that all make may need no lock. */
+function holdersChangeMore({ acquire, works }: Hold, won: readonly Hold[]): boolean {
+  const sendsMore = won.some(({ criticalSection, calls }) =>
+    [...criticalSection].some((id) => !works.has(id) && !calls.some((call) => workId(call) === id)),
+  );
+  return (
+    sendsMore ||
+    callStack(acquire)
+      .slice(0, -1)
+      .some(({ scope, line }) => assignsIfHeld(scope.fn, line))
+  );
+}
+
+/** `token = acquire()` on this line, and later `if token: totals[id] += 1`. */
+function assignsIfHeld({ body }: Fn, line: number): boolean {
+  const results = new Set<string>();
+  let assigns = false;
+  walk(body, (code) => {
+    if (code.is === 'assign' && code.line === line)
+      for (const name of namesIn(code.target)) results.add(name);
+    if (code.is !== 'if' || !namesIn(code.test).some((name) => results.has(name))) return;
+    walk(code, (one) => {
+      assigns ||= one.is === 'assign' && (one.target.is === 'index' || one.target.is === 'member');
+    });
+  });
+  return assigns;
 }
 
 const CLEANUP = /\b(close|quit|disconnect|cancel|(set|clear) (interval|timeout)|unref|return resource)\b/;
@@ -140,7 +180,7 @@ export function noteOnError(holds: readonly Hold[], mayBeIgnored: MayBeIgnored):
   const isOpen = (own: readonly [Hold, ...Hold[]]): boolean => {
     const [{ entry }] = own;
     const won = own.filter(({ got, failed }) => got === 'yes' && !failed);
-    const errors = swallowers(own).filter(({ result }) => !result.includes('{error}'));
+    const errors = swallowers(own).filter(({ result, stops }) => !stops && !result.includes('{error}'));
     // Only a function that leaves the lock to its caller has to tell it about the error.
     const isAcquire = ACQUIRE.test(words(entry.name)) || won.some(({ result }) => !/^(null|)$/.test(result));
     if (errors.length === 0 || won.some(releases) || !isAcquire) return false;

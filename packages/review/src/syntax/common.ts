@@ -265,6 +265,7 @@ export const SHARED: Rules = {
   do_statement: doRule,
   return_statement: returnRule,
   throw_statement: throwRule,
+  assert_statement: (tree, reader) => call(undefined, 'assert', args(tree, reader), tree.line),
   break_statement: jump('break'),
   continue_statement: jump('continue'),
   true: constant(true),
