@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test, vi } from 'vitest';
+import { doubtsOf } from '../src/report/doubts.ts';
 import { scan } from '../src/scan.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -312,4 +313,15 @@ test.for([
   const helper = 'function cmd(name, ...args) { return redis.call(name, ...args); }';
   const [verdict] = await review('js', js(acquire, 'redis.del("lock:close")', helper));
   expect(verdict?.split(' ')[1]).toBe(timeout);
+});
+
+test('the note on an untied command says what to check about it', async () => {
+  const file = join(mkdtempSync(join(root, 'project-')), 'a.js');
+  writeFileSync(
+    file,
+    "export const acquireLock = (token) => gateway('SET', 'lock:a', token, 'NX', 'EX', 9);",
+  );
+  expect(doubtsOf(await scan([file])).map(({ check }) => check)).toEqual([
+    'Check that it reaches Redis as it is written, and that its callers act on the reply.',
+  ]);
 });

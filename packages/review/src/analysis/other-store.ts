@@ -43,12 +43,14 @@ export function storeOf(
   if (says(CLIENT)) return 'redis';
   if (isDocument(command.key) || command.key.is === 'object') return 'other';
   if (isDefinedAsClient(call, scope, symbols)) return 'redis';
-  if (isGoMapDelete(call, scope, symbols)) return 'other';
-  if (
+  const looksLikeDocument =
     !symbols.usesRedis(scope.unit) &&
-    [of, command.key].some((one) => one && DOCUMENT_NAME.test(identity(one)))
-  )
-    return 'other';
+    [of, command.key].some((one) => one && DOCUMENT_NAME.test(identity(one)));
+  // These signs are weak, so a client of the same name in any file outweighs them.
+  if (looksLikeDocument || isGoMapDelete(call, scope, symbols))
+    return symbols.unitsLike(scope.unit).some((unit) => clientsIn(unit).has(receiverOf(call)))
+      ? 'redis'
+      : 'other';
   // Redis stores strings, but a wrapper may serialise the object.
   if (command.rest[0]?.value.is === 'object' && !/store|storage/i.test(receiver.join())) return 'unconfirmed';
   const mayBeWrapper = symbols.functions(call.name, scope.unit).some(({ unit }) => symbols.usesRedis(unit));

@@ -58,6 +58,11 @@ export class SymbolTable {
     return this.#project.redisFiles.has(unit.path);
   }
 
+  /** The files whose code the unit's language can call. */
+  unitsLike(unit: Unit): readonly Unit[] {
+    return this.#project.units.filter((one) => familyOf(one) === familyOf(unit));
+  }
+
   mayUseFrameworkCache(unit: Unit): boolean {
     return this.#project.frameworkFiles.has(unit.path);
   }
