@@ -127,6 +127,44 @@ test('a full node is reported once, although it still says who holds a lock', as
   expect(warnings).toEqual([{ second: 10, message: expect.stringMatching(/OOM/) }]);
 });
 
+describe('under steady contention', () => {
+  async function contend(holdfast: Holdfast, seconds: number): Promise<void> {
+    const endsAt = performance.now() + 1_000 * seconds;
+    const takeTurns = async () => {
+      while (performance.now() < endsAt) await holdfast.lock('hot', { waitMs: 9_000 }).use(() => sleep(500));
+    };
+    await Promise.all([takeTurns(), takeTurns(), takeTurns()]);
+  }
+
+  test('two refusals far apart are not reported', async () => {
+    const warnings = await warningsOf(async ({ holdfast, faults, work }) => {
+      for (let i = 0; i < 2; i++) {
+        faults[1] = FULL;
+        await work(1);
+        const contending = contend(holdfast, 12);
+        await sleep(100);
+        faults[1] = undefined;
+        await contending;
+      }
+    });
+    expect(warnings).toEqual([]);
+  });
+
+  test('a node that was full, and later dies, is reported both times', async () => {
+    const warnings = await warningsOf(async ({ holdfast, faults, work }) => {
+      faults[1] = FULL;
+      await work(12);
+      const contending = contend(holdfast, 20);
+      await sleep(100);
+      faults[1] = undefined;
+      await sleep(5_000);
+      faults[1] = SILENT;
+      await contending;
+    });
+    expect(warnings.map(({ message }) => /OOM|no reply/.exec(message)?.[0])).toEqual(['OOM', 'no reply']);
+  });
+});
+
 test('one refusal and a short silence, far apart, are not reported', async () => {
   const warnings = await warningsOf(async ({ holdfast, faults }) => {
     await holdfast.lock('leader').use(async () => {

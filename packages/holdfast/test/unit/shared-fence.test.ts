@@ -18,7 +18,7 @@ function nodeThatFails(...errors: string[]) {
 
 test.each([
   ['an error that passes', ['ERR Connection refused'], [true, true, true]],
-  ['an unknown error that stays', ['ERR not here', 'ERR not here'], [true, true, false, false]],
+  ['an error that passes too late', ['ERR not here', 'ERR not here'], [true, true, false, true]],
   ['a refusal of the keys', ['CROSSSLOT Keys in request'], [true, false, false]],
   ['a forbidden name', ['NOPERM no', 'NOPERM no'], [true, false, true]],
   ['a full server', ['OOM command not allowed'], [true, true]],
@@ -27,6 +27,16 @@ test.each([
   await fence.run('7', CALL, send).catch(() => {});
   await fence.run('7', CALL, send);
   expect(sent).toEqual(expected);
+});
+
+test('the key is dropped once an unknown error has come with it in two calls', async () => {
+  const fence = new SharedFence('fences');
+  const sent: boolean[] = [];
+  const send = async (share?: FenceShare) => {
+    if (sent.push(share !== undefined) && share) throw failureError(new Error('ERR not here'), undefined, 0);
+  };
+  for (let i = 0; i < 3; i++) await fence.run('7', CALL, send);
+  expect(sent).toEqual([true, true, false, true, true, false, false]);
 });
 
 test('a release names the key only after another script has run with it', async () => {

@@ -166,7 +166,7 @@ export class Broadcast<T> implements Timed, Unanswered {
 
   private onReply(node: QuorumNode, value: T, sentAt: number): void {
     node.replied(this.clock.now() - sentAt);
-    node.health.replied(this.request.hasWritten?.(value) === true);
+    node.health.replied(this.request.isWrite === true, this.request.hasWritten?.(value) === true);
     const inTime = this.settle(node);
     if (inTime) this.request.onReply?.(node.index, value);
     if (this.isDecided || !inTime) {

@@ -8,24 +8,33 @@ import type { Clock } from '../../util/clock.ts';
 
 const WARN_AFTER_MS = 10_000;
 
+/** A run of failures of one kind. */
+interface Failing {
+  readonly since: number;
+  lastAt: number;
+  lastError: Error | undefined;
+  isReported: boolean;
+}
+
 export class NodeHealth {
-  /** Since when it has given no reply. */
-  private silentSince: number | undefined;
-  /** Since when it has refused writes. A node that is full or read-only still replies to other requests. */
-  private refusingSince: number | undefined;
-  private lastSilence: Error | undefined;
-  private isReported = false;
+  private silence: Failing | undefined;
+  /** A node that is full or read-only refuses writes, but still replies to other requests. */
+  private refusal: Failing | undefined;
 
   constructor(
     private readonly clock: Clock,
     private readonly report: (problem: string) => void,
   ) {}
 
-  replied(hasWritten: boolean): void {
-    this.silentSince = undefined;
-    this.lastSilence = undefined;
-    if (hasWritten) this.refusingSince = undefined;
-    if (this.refusingSince === undefined) this.isReported = false;
+  /**
+   * @param isWrite whether a node that is full may have refused the request
+   * @param hasWritten whether it certainly would have
+   */
+  replied(isWrite: boolean, hasWritten: boolean): void {
+    this.silence = undefined;
+    if (this.refusal === undefined || !isWrite) return;
+    // Under contention, no reply may be certain for a long time.
+    if (hasWritten || this.clock.now() - this.refusal.lastAt >= WARN_AFTER_MS) this.refusal = undefined;
   }
 
   /** @param error `undefined` if the node was not asked, because it is down */
@@ -34,23 +43,23 @@ export class NodeHealth {
     // A request that was cancelled before its first attempt had failed says nothing about the node.
     if (error !== undefined && cause === undefined) return;
     const now = this.clock.now();
-    const reason =
-      cause === undefined ? undefined : failureError(cause, undefined, now - (this.silentSince ?? now));
-    if (isWrite && reason !== undefined && !(reason instanceof ConnectionError)) {
-      this.refusingSince ??= now;
-      this.check(now - this.refusingSince, reason);
-    } else {
-      this.silentSince ??= now;
-      this.lastSilence = reason ?? this.lastSilence;
-      this.check(now - this.silentSince, this.lastSilence);
-    }
-  }
-
-  private check(failedMs: number, last: Error | undefined): void {
-    if (this.isReported || failedMs < WARN_AFTER_MS) return;
-    this.isReported = true;
+    const silentMs = now - (this.silence?.since ?? now);
+    const reason = cause === undefined ? undefined : failureError(cause, undefined, silentMs);
+    const kind =
+      isWrite && reason !== undefined && !(reason instanceof ConnectionError) ? 'refusal' : 'silence';
+    const failing = this[kind] ?? { since: now, lastAt: now, lastError: undefined, isReported: false };
+    this[kind] = failing;
+    failing.lastAt = now;
+    failing.lastError = reason ?? failing.lastError;
+    const failedMs = now - failing.since;
+    if (failing.isReported || failedMs < WARN_AFTER_MS) return;
+    // A node that refuses every request has both kinds of failure in one outage.
+    const isKnown =
+      this.silence?.isReported || (this.refusal?.isReported && now - this.refusal.lastAt < WARN_AFTER_MS);
+    failing.isReported = true;
+    if (isKnown) return;
     this.report(
-      `has refused or ignored requests for ${Math.round(failedMs / 1000)} s. The other nodes still form a majority, but another failure may stop all locks. Its last error: ${last?.message ?? 'no reply'}`,
+      `has refused or ignored requests for ${Math.round(failedMs / 1000)} s. The other nodes still form a majority, but another failure may stop all locks. Its last error: ${failing.lastError?.message ?? 'no reply'}`,
     );
   }
 }

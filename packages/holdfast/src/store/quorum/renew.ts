@@ -45,7 +45,7 @@ export async function renewOnAllNodes<T, C>(
     const toppedUp = renewal.topUp(node, confirmed);
     // A process that only renews has no other sign that the node is full.
     toppedUp.then(
-      (hasWritten) => health.replied(hasWritten !== false),
+      (hasWritten) => health.replied(true, hasWritten !== false),
       (error: unknown) => health.failed(error, true),
     );
     toppedUp

@@ -24,19 +24,23 @@ export function fenceGroup(name: string): string {
 export class SharedFence {
   /** Whether a script has run with the key. */
   private isProven = false;
+  /** Whether a script has run only without the key, after an error that may also just have passed. */
+  private isSuspect = false;
 
   /** @param key `undefined` if it is known that scripts may not touch it */
   constructor(private key: string | undefined) {}
 
   /** Runs a script with the key. If the node refuses that, this and all later scripts do without. */
   run<T>(group: string, call: Call, send: (share?: FenceShare) => Promise<T>): Promise<T> {
-    const { key } = this;
+    const { key, isSuspect } = this;
     if (key === undefined) return send();
     const share = { key, group };
     return send(share).then(this.prove, async (refusal: unknown) => {
+      if (!isRefusal(refusal)) throw refusal;
       let error = refusal;
       // Services have their own texts for keys in different slots. But a proxy's error may also just pass.
-      if (!this.isProven && isRefusal(error) && !namesKeys(error)) {
+      if (!namesKeys(error)) {
+        if (this.isProven) throw error;
         assertWanted(call, error);
         try {
           return this.prove(await send(share));
@@ -44,11 +48,12 @@ export class SharedFence {
           if (!isRefusal(again)) throw again;
           error = again;
         }
-      } else if (!isRefusal(error) || !namesKeys(error)) throw error;
+      }
       assertWanted(call, error);
       // If this is refused too, the key was not the cause.
       const reply = await send();
-      this.key = undefined;
+      if (isSuspect || namesKeys(error)) this.key = undefined;
+      this.isSuspect = true;
       return reply;
     });
   }
