@@ -170,10 +170,8 @@ const includedBy = (files) =>
 
 const forLocks = scripts.filter((file) => declaredBy(file).bundle === 'lock');
 const others = scripts.filter((file) => declaredBy(file).bundle === 'full');
+const inLocks = [...new Set(includedBy(forLocks))];
 const inOthers = [...new Set(includedBy(others))];
-const inLocks = [
-  ...new Set([...includedBy(forLocks), ...forLocks.filter((file) => inOthers.includes(file))]),
-];
 const exported = inOthers.filter((file) => inLocks.includes(file));
 
 const constantOf = (file) => `${nameOf(file)}${isPart(file) ? 'Part' : 'Script'}`;

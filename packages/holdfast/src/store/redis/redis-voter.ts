@@ -108,12 +108,7 @@ export class RedisVoter {
   async adopt(from: ReplacedLease, { holderId, ttlMs, stamp }: Ballot, limits: CallLimits): Promise<Vote> {
     const { lock } = this;
     const { script, keys, args } = lock.adoption(from, holderId, ttlMs, String(stamp));
-    const call = { limits, subject: lock };
-    const send = (share?: FenceShare) =>
-      share === undefined
-        ? lock.runner.script(script, keys, args, call)
-        : lock.runner.script(scripts.voteAdopt, [...keys, share.key], [share.group, ...args], call);
-    return adoptVote(texts(await this.shared.run(this.group, call, send)));
+    return adoptVote(texts(await this.run(script, keys, args, limits)));
   }
 
   renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {

@@ -18,7 +18,7 @@ const release = (name: string, who: string, stamp: number) =>
 const topUp = (name: string, who: string, token: number) =>
   run('topUp', shortKeysOf(name), [`${who}:${token}`, HOUR, token, GROUP]);
 const adopt = (name: string, from: string, who: string, stamp: number) =>
-  run('voteAdopt', shortKeysOf(name), [GROUP, from, who, HOUR, stamp, 0]);
+  run('adopt', shortKeysOf(name), [from, who, HOUR, stamp, 0, GROUP]);
 const ownToken = async (name: string) => Object.values(await scores(`${name}:fence`))[0];
 
 test('a vote leaves an own fence for minutes, and its token in the shared fence for two days', async () => {
