@@ -2,7 +2,7 @@
 // with the recorded values. Also checks that every piece of a script that README.md quotes is still in that
 // script.
 //
-//   npm run spec                    all, two at a time: about two minutes
+//   npm run spec                    all, two at a time: a few minutes
 //   npm run spec -- --quick         a few of each: half a minute
 //   npm run spec -- --only MODEL    the variants of one model
 //   npm run spec -- --update        writes what was found into expected.json
