@@ -58,7 +58,7 @@ function reply(vote: Partial<SlotsVote> | undefined, limit = 1): NodeReply<Slots
     rank: 0,
     isNew: false,
     rivals: 0,
-    newestRival: 0,
+    rivalVotes: [],
   };
   return {
     state: 'replied',
@@ -67,7 +67,8 @@ function reply(vote: Partial<SlotsVote> | undefined, limit = 1): NodeReply<Slots
 }
 
 describe('a semaphore', () => {
-  const [MINE, ROOM, OLD, X, Y] = [{ accepted: [0] }, { free: [0] }, {}, { rivals: 1 }, { rivals: 2 }];
+  const rival = (rivals: number, token = rivals) => ({ rivals, rivalVotes: [{ token, slots: [0] }] });
+  const [MINE, ROOM, OLD, X, Y] = [{ accepted: [0] }, { free: [0] }, {}, rival(1), rival(2)];
   const DOWN = undefined;
   const entry = { holderId: 'a', leaseMs: 1, channel: 'c' };
   const CALLERS = [{}, { waits: true }, { entry }];
@@ -91,7 +92,7 @@ describe('a semaphore', () => {
     [5, 'held'],
     [6, 'split'],
   ])('takes a rival whose token was 5 and now is %i for "%s"', (newestRival, kind) => {
-    const tie = (token: number) => [reply(MINE), reply({ ...X, newestRival: token }), reply(DOWN)];
+    const tie = (token: number) => [reply(MINE), reply(rival(1, token)), reply(DOWN)];
     expect(slotsOutcome(tie(newestRival), { permits: 1 } as SlotsBallot, tie(5)).kind).toBe(kind);
   });
 

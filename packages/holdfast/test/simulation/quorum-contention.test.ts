@@ -96,6 +96,51 @@ describe('beside a holder with a bare majority, one of whose nodes is down', () 
   });
 });
 
+describe('beside two new holders that have different bare majorities', () => {
+  /** Counts the commands of a try that has a vote on the first node, and one on the last if it retries. */
+  const refusalWith = (down: readonly number[]) =>
+    inRegions({ down }, async ({ open, servers, commands }) => {
+      const [holders, caller] = await Promise.all([open(() => 1), open(() => 40)]);
+      const seats = (one: Holdfast) => one.semaphore('job', { limit: 2 });
+      await times(2, () => seats(holders).acquire());
+      await sleep(10);
+      servers[0]?.call('HDEL', 'job', '0');
+      servers[2]?.call('HDEL', 'job', '1');
+      const before = commands();
+      const { value, ms } = await timed(() => seats(caller).tryAcquire());
+      await sleep(500);
+      return { lease: value, ms, commands: commands() - before };
+    });
+
+  test('a full semaphore refuses after one round trip', async () => {
+    expect(await refusalWith([])).toMatchObject({ lease: undefined, ms: 80 });
+  });
+
+  test('a full semaphore refuses after one retry if the node that they share is down', async () => {
+    expect(await refusalWith([1])).toMatchObject({ lease: undefined, commands: 3.5 });
+  });
+});
+
+test('waiters that poll during a hand-off do not take slots from each other', async () => {
+  const delays = await inRegions({ down: [2] }, async ({ open }) => {
+    // Each waiter hears from one node long before the other, and so polls.
+    const [holder, ...waiters] = await times(3, (i) => open((node) => (i === node + 1 ? 20 : 1)));
+    return times(12, async (round) => {
+      const seats = (one = holder) => one?.semaphore(`seats:${round}`, { limit: 3 });
+      const lease = await seats()?.acquire({ permits: 3 });
+      const served = times(2, async (i) => {
+        await sleep(200 * i);
+        return seats(waiters[i])?.acquire({ permits: i + 1 });
+      });
+      await sleep(500);
+      await lease?.release();
+      return (await timed(() => served)).ms;
+    });
+  });
+  // A collision adds at least one round trip.
+  expect(delays.filter((ms) => ms > 300)).toEqual([]);
+});
+
 describe.each([{ down: [] }, { down: [1] }])('with the nodes $down down', ({ down }) => {
   test.each([
     { limit: 3, held: 2, wanted: 3 },

@@ -151,22 +151,22 @@ local function take(node, slots, holder, token, leaseMs, stored)
 end
 
 -- Returns the slots that are free or this holder's, the ms until the next other slot expires (-1 if there is
--- none), and the other leases as a list of {holder, token}. After the limit is lowered, none are free until
--- the slots above it are released. Each of those is held on a majority, so every later majority includes a
--- node that refuses.
+-- none), the other leases as a list of {holder, token, value}, and the values of all slots. After the limit
+-- is lowered, none are free until the slots above it are released. Each of those is held on a majority, so
+-- every later majority includes a node that refuses.
 local function freeFor(node, holder)
   local free, others, firstUs = {}, {}, nil
   local high = tonumber(redis.call('hget', node.key, 'high') or node.limit)
   local blocked, names = false, {}
   for slot = 0, math.max(node.limit, high) - 1 do names[slot + 1] = string.format('%d', slot) end
-  local isTaken = { [false] = false }
-  for i, text in ipairs(redis.call('hmget', node.key, unpack(names))) do
+  local isTaken, values = { [false] = false }, redis.call('hmget', node.key, unpack(names))
+  for i, text in ipairs(values) do
     if isTaken[text] == nil then
       local other, token, ends = parseSlot(text)
       isTaken[text] = other ~= holder and ends > node.nowUs
       if isTaken[text] then
         firstUs = math.min(firstUs or ends, ends)
-        others[#others + 1] = { other, token }
+        others[#others + 1] = { other, token, text }
       end
     end
     if i > node.limit then
@@ -176,5 +176,5 @@ local function freeFor(node, holder)
     end
   end
   if blocked then free = {} elseif high > node.limit then redis.call('hset', node.key, 'high', node.limit) end
-  return free, firstUs and math.ceil((firstUs - node.nowUs) / 1000) or -1, others
+  return free, firstUs and math.ceil((firstUs - node.nowUs) / 1000) or -1, others, values
 end
