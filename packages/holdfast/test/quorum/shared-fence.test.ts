@@ -1,6 +1,6 @@
 /** Over a quorum, a name leaves a key only for minutes, except where scripts may not touch the shared fence. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { eventually } from '../../../testkit/src/index.ts';
+import { eventually, startProxy } from '../../../testkit/src/index.ts';
 import { fenceKey, freshName, Nodes, openQuorum, type Peer } from './support/nodes.ts';
 
 const SHARED = 'holdfast:fences';
@@ -77,6 +77,32 @@ it.each(Object.entries(USES))(
     ]);
   },
 );
+
+it.each([
+  ['narrow key patterns', NARROW],
+  ['an emptied script cache', ['~*', '&*', '+@all']],
+])('with %s, a node that replies only after each release comes to vote', async (_, rules) => {
+  await nodes.each('ACL', 'SETUSER', 'app', 'reset', 'on', '>secret', ...rules);
+  const slow = await startProxy(nodes.server(2));
+  await using __ = { [Symbol.asyncDispose]: () => slow.shutdown() };
+  const client = { username: 'app', password: 'secret' };
+  await using peer = await openQuorum([nodes.server(0), nodes.server(1), slow], { client });
+  await peer.holdfast.semaphore(freshName(), { limit: 1 }).use(() => peer.drain());
+  const hasVoted = async () => {
+    const name = freshName();
+    await peer.drain();
+    slow.silence('down');
+    await peer.holdfast.lock(name).use(() => {});
+    slow.heal();
+    await peer.drain();
+    return (await nodes.each('EXISTS', fenceKey(name)))[2] === 1;
+  };
+  await hasVoted();
+  await nodes.each('SCRIPT', 'FLUSH');
+  // This one finds the script missing.
+  await hasVoted();
+  expect(await hasVoted()).toBe(true);
+});
 
 it('a lease is released although the key has been forbidden since its grant', async () => {
   await using peer = await asUser('~*', '&*', '+@all');

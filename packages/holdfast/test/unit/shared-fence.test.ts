@@ -39,6 +39,18 @@ test('the key is dropped once an unknown error has come with it in two calls', a
   expect(sent).toEqual([true, true, false, true, true, false, false]);
 });
 
+test.each([
+  ['a refusal of the keys', ['NOPERM no'], [true, 'probe', false]],
+  ['a forbidden name', ['NOPERM no', 'NOPERM no'], [true, 'probe', true]],
+])('after %s, an attempt that is over finds the cause without another vote', async (_, errors, expected) => {
+  const { fence, send, sent } = nodeThatFails(...errors);
+  const probe = (share?: FenceShare) => send(share).finally(() => (sent as unknown[]).fill('probe', -1));
+  const over = { limits: { deadlineAt: Infinity, isCancelled: () => true } };
+  await expect(fence.run('7', over, send, probe)).rejects.toThrow();
+  await fence.run('7', CALL, send);
+  expect(sent).toEqual(expected);
+});
+
 test('a release names the key only after another script has run with it', async () => {
   const { fence, send, sent } = nodeThatFails();
   await fence.release('7', CALL, send);

@@ -156,11 +156,15 @@ export class RedisVoter {
   ): Promise<unknown> {
     const { runner } = this.lock;
     const call = { limits, subject: this.lock };
-    return this.shared.run(this.group, call, (share) =>
+    const send = (share?: FenceShare) =>
       share === undefined
         ? runner.script(script, keys, args, call)
-        : runner.script(script, [...keys, share.key], [...args, share.group], call),
-    );
+        : runner.script(script, [...keys, share.key], [...args, share.group], call);
+    const probe = (share?: FenceShare) =>
+      runner.script(scripts.keyType, share === undefined ? keys : [...keys, share.key], [], {
+        limits: { deadlineAt: limits.deadlineAt },
+      });
+    return this.shared.run(this.group, call, send, probe);
   }
 }
 

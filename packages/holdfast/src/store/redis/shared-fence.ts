@@ -16,6 +16,9 @@ export interface FenceShare {
   readonly group: string;
 }
 
+/** Sends a script, with the shared fence as its last key if there is a share. */
+type Send<T> = (share?: FenceShare) => Promise<T>;
+
 /** The member for a name. A hash tag does not count, or all names with that tag would be in one group. */
 export function fenceGroup(name: string): string {
   return String(crc16(Buffer.from(name)) % GROUPS);
@@ -30,31 +33,26 @@ export class SharedFence {
   /** @param key `undefined` if it is known that scripts may not touch it */
   constructor(private key: string | undefined) {}
 
-  /** Runs a script with the key. If the node refuses that, this and all later scripts do without. */
-  run<T>(group: string, call: Call, send: (share?: FenceShare) => Promise<T>): Promise<T> {
+  /**
+   * Runs a script with the key. If the node refuses that, this and all later scripts do without.
+   * @param probe runs a read-only script with the same keys. It takes the place of further requests for an
+   *   attempt that is over, which would arrive after its release.
+   */
+  run<T>(group: string, call: Call, send: Send<T>, probe?: Send<unknown>): Promise<T> {
     const { key, isSuspect } = this;
     if (key === undefined) return send();
     const share = { key, group };
     return send(share).then(this.prove, async (refusal: unknown) => {
       if (!isRefusal(refusal)) throw refusal;
-      let error = refusal;
-      // Services have their own texts for keys in different slots. But a proxy's error may also just pass.
-      if (!namesKeys(error)) {
-        if (this.isProven) throw error;
-        assertWanted(call, error);
-        try {
-          return this.prove(await send(share));
-        } catch (again) {
-          if (!isRefusal(again)) throw again;
-          error = again;
-        }
-      }
-      assertWanted(call, error);
-      // If this is refused too, the key was not the cause.
-      const reply = await send();
-      if (isSuspect || namesKeys(error)) this.key = undefined;
-      this.isSuspect = true;
-      return reply;
+      const sendIfWanted = async (its?: FenceShare): Promise<{ reply: T } | undefined> => {
+        if (!call.limits.isCancelled?.()) return { reply: await send(its) };
+        if (probe === undefined) throw new GivenUpError(call.subject, refusal);
+        await probe(its);
+        return undefined;
+      };
+      const sent = await this.recover(refusal, share, isSuspect, sendIfWanted);
+      if (sent === undefined) throw new GivenUpError(call.subject, refusal);
+      return sent.reply;
     });
   }
 
@@ -62,8 +60,36 @@ export class SharedFence {
    * The same for a release, which does not find out whether the key is allowed: its caller may disconnect
    * before a second request.
    */
-  release<T>(group: string, call: Call, send: (share?: FenceShare) => Promise<T>): Promise<T> {
+  release<T>(group: string, call: Call, send: Send<T>): Promise<T> {
     return this.isProven ? this.run(group, call, send) : send();
+  }
+
+  /**
+   * Finds out whether the key has caused a refusal, and drops it if so.
+   * @param wasSuspect `isSuspect` when the refused request was sent
+   */
+  private async recover<T>(
+    refusal: ServerRefusedError,
+    share: FenceShare,
+    wasSuspect: boolean,
+    send: Send<T>,
+  ): Promise<T> {
+    let error = refusal;
+    // Services have their own texts for keys in different slots. But a proxy's error may also just pass.
+    if (!namesKeys(error)) {
+      if (this.isProven) throw error;
+      try {
+        return this.prove(await send(share));
+      } catch (again) {
+        if (!isRefusal(again)) throw again;
+        error = again;
+      }
+    }
+    // If this is refused too, the key was not the cause.
+    const reply = await send();
+    if (wasSuspect || namesKeys(error)) this.key = undefined;
+    this.isSuspect = true;
+    return reply;
   }
 
   private readonly prove = <T>(reply: T): T => {
@@ -78,9 +104,4 @@ function isRefusal(error: unknown): error is ServerRefusedError {
 
 function namesKeys(error: ServerRefusedError): boolean {
   return isPermissionMissing(error) || /slot|shard/i.test(String(error.cause));
-}
-
-/** A further request for an attempt that is over would arrive after its release. */
-function assertWanted({ limits, subject }: Call, error: unknown): void {
-  if (limits.isCancelled?.()) throw new GivenUpError(subject, error);
 }
