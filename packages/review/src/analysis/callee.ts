@@ -146,7 +146,7 @@ function isActive(fn: Fn, scope: Scope | undefined): boolean {
   return scope !== undefined && (scope.fn === fn || isActive(fn, scope.caller));
 }
 
-function parameterNamed(name: string, scope: Scope | undefined): Parameter | undefined {
+export function parameterNamed(name: string, scope: Scope | undefined): Parameter | undefined {
   return (
     scope &&
     (scope.fn.parameters.find((parameter) => parameter.name === name) ?? parameterNamed(name, scope.outer))

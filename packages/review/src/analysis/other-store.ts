@@ -2,13 +2,13 @@
 import type { Call, Unit } from '../syntax/code.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { words } from '../vocabulary.ts';
-import { declaredType } from './callee.ts';
+import { declaredType, parameterNamed } from './callee.ts';
 import { COLLECTION, type Command, setOptions } from './command.ts';
 import type { Scope } from './scope.ts';
 import type { SymbolTable } from './symbols.ts';
 import { identity, type Value } from './value.ts';
 
-/** `unconfirmed`: nothing speaks for or against Redis. */
+/** A store is Redis unless something speaks against it. `unconfirmed`: only the stored value does. */
 export type Store = 'redis' | 'unconfirmed' | 'other';
 
 /** These match the output of `words`. */
@@ -28,33 +28,33 @@ export function storeOf(
   scope: Scope,
   symbols: SymbolTable,
 ): Store {
-  if (!hasCommonName(command, call, scope)) return 'redis';
-  const types = typesOf(call, scope, symbols);
-  if (types.length > 0 && types.every((type) => COLLECTION.test(type.replace(/^\*/, '')))) return 'other';
+  if (!hasCommonName(command, call, scope) || clientsIn(scope.unit).has(receiverOf(call))) return 'redis';
+  const type = typeOf(call, scope);
+  if (type !== undefined && isCollection(type)) return 'other';
   const receiver = [
     words(...namesIn(call.of)),
     words(of?.is === 'made' ? of.name : of?.is === 'unknown' ? of.name : ''),
-    ...types.map((type) => words(type)),
+    words(type),
   ];
   const says = (pattern: RegExp): boolean => receiver.some((one) => pattern.test(one));
-  if (says(REDIS_NAME) || clientsIn(scope.unit).has(receiverOf(call))) return 'redis';
+  if (says(REDIS_NAME) || REDIS_NAME.test(words(...namesakeTypes(call, scope, symbols)))) return 'redis';
   if (says(PRODUCT)) return 'other';
   if (of !== undefined && isDocument(of)) return 'other';
-  if (says(CLIENT)) return 'redis';
+  const isMapDelete = isGoMapDelete(call, scope, symbols);
+  if (says(CLIENT) && !isMapDelete) return 'redis';
   if (isDocument(command.key) || command.key.is === 'object') return 'other';
   if (isDefinedAsClient(call, scope, symbols)) return 'redis';
   const looksLikeDocument =
     !symbols.usesRedis(scope.unit) &&
     [of, command.key].some((one) => one && DOCUMENT_NAME.test(identity(one)));
   // These signs are weak, so a client of the same name in any file outweighs them.
-  if (looksLikeDocument || isGoMapDelete(call, scope, symbols))
+  if (looksLikeDocument || isMapDelete)
     return symbols.unitsLike(scope.unit).some((unit) => clientsIn(unit).has(receiverOf(call)))
       ? 'redis'
       : 'other';
   // Redis stores strings, but a wrapper may serialise the object.
-  if (command.rest[0]?.value.is === 'object' && !/store|storage/i.test(receiver.join())) return 'unconfirmed';
-  const mayBeWrapper = symbols.functions(call.name, scope.unit).some(({ unit }) => symbols.usesRedis(unit));
-  return symbols.usesRedis(scope.unit) || mayBeWrapper ? 'redis' : 'unconfirmed';
+  const isObject = command.rest[0]?.value.is === 'object';
+  return isObject && !/store|storage/i.test(receiver.join()) ? 'unconfirmed' : 'redis';
 }
 
 /** `setnx`, `zadd` and a SET with NX need no further sign. */
@@ -65,13 +65,20 @@ function hasCommonName({ verb, rest }: Command, { name }: Call, { unit }: Scope)
   );
 }
 
-/** The declared type of the receiver, or those of all fields with its name. */
-function typesOf({ of }: Call, scope: Scope, symbols: SymbolTable): readonly string[] {
-  if (of?.is !== 'name' && of?.is !== 'member') return [];
-  if (of.is === 'member' && of.of.is !== 'self') return symbols.fieldTypes(of.name, scope.unit);
-  const type = declaredType(of.name, scope);
-  return type === undefined ? [] : [type];
+/** The declared type of the receiver. In most languages, a bare name is never a field. */
+function typeOf({ of }: Call, scope: Scope): string | undefined {
+  if (of?.is === 'member' && of.of.is === 'self') return declaredType(of.name, scope);
+  if (of?.is !== 'name') return undefined;
+  return /^(java|kotlin|csharp)$/.test(scope.unit.language)
+    ? declaredType(of.name, scope)
+    : parameterNamed(of.name, scope)?.type;
 }
+
+/** The types of all fields that are named like the receiver, which may be none of them. */
+const namesakeTypes = ({ of }: Call, { unit }: Scope, symbols: SymbolTable): readonly string[] =>
+  of?.is === 'member' ? symbols.fieldTypes(of.name, unit) : [];
+
+const isCollection = (type: string): boolean => COLLECTION.test(type.replace(/^\*/, ''));
 
 const isDocument = (value: Value): boolean => value.is === 'unknown' && DOCUMENT.test(value.name);
 
@@ -111,8 +118,13 @@ function isDefinedAsClient({ of }: Call, { unit }: Scope, symbols: SymbolTable):
 }
 
 /** Go's clients call it `Del`. Their wrappers take a context, are named like a store, or are in the project. */
-function isGoMapDelete({ name, args, of }: Call, { unit }: Scope, symbols: SymbolTable): boolean {
+function isGoMapDelete(call: Call, scope: Scope, symbols: SymbolTable): boolean {
+  const { name, args, of } = call;
+  const { unit } = scope;
   if (unit.language !== 'go' || name !== 'Delete' || args.length !== 1) return false;
+  const types = namesakeTypes(call, scope, symbols);
+  if (types.length > 0 && types.every(isCollection)) return true;
+  if (CLIENT.test(words(...namesIn(of), typeOf(call, scope)))) return false;
   return (
     !/stor(e|age)|backend|driver|\bdb\b/.test(words(...namesIn(of))) &&
     !symbols.functions(name, unit).some((fn) => fn.parameters.length === 1 && symbols.usesRedis(fn.unit))

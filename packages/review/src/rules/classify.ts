@@ -116,7 +116,7 @@ export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classifi
   ];
   const score = evidence.reduce((sum, [applies, weight]) => sum + (applies ? weight : 0), 0);
   if (score >= LIKELY && acquire.mayBeOtherStore)
-    return notUnderstood('nothing shows that its store is Redis');
+    return notUnderstood('it stores an object, so its store may not be Redis');
   if (score >= LIKELY)
     return {
       status: 'judged',
