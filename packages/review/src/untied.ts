@@ -1,16 +1,25 @@
 /** Locks that no call ties to a Redis client. They are judged by their text, and never get an all-clear. */
 import { basename } from 'node:path';
 import type { Interpreter, Path } from './analysis/interpreter.ts';
-import { scriptEntry, subjectOf } from './analysis/script-entry.ts';
+import { scriptEntry, subjectOf, withoutRole } from './analysis/script-entry.ts';
 import { scriptCandidate } from './inventory/candidates.ts';
 import type { NamedScript } from './inventory/scripts.ts';
 import { groupBy } from './multimap.ts';
+import type { Fault } from './rules/fault.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { isChange } from './rules/permit-use.ts';
-import { LOCK, NOT_A_LOCK, SEMAPHORE, words } from './vocabulary.ts';
+import type { Violation } from './rules/rule.ts';
+import { LOCK_KEY, NOT_A_LOCK, SEMAPHORE, words } from './vocabulary.ts';
 
 const COMMAND_NOTE = 'it was judged by its arguments alone, since the call could not be traced to a client';
 const SCRIPT_NOTE = 'it was judged by its script alone, since no call that runs the script was found';
+
+const ASSUMES_NO_CHECK: ReadonlySet<Fault> = new Set([
+  'blind-delete',
+  'blind-renew',
+  'breaks-others-lock',
+  'releases-others-lock',
+]);
 
 export const isUntiedNote = (note: string | undefined): boolean =>
   note === COMMAND_NOTE || note === SCRIPT_NOTE;
@@ -45,25 +54,50 @@ export function judgeUnsentScripts(
     const paths = related
       .filter((script) => !mayDeleteOtherKey(script))
       .flatMap((script) => {
-        const line = script.line - 1 + (firstWriteOf(script) ?? firstRemovalOf(script));
-        const entry = scriptEntry(script, line, subject, interpreter.names);
+        const entry = scriptEntry(script, lineOf(script), subject, interpreter.names);
         return entry ? interpreter.paths(entry) : [];
       });
+    const checks = related.filter(mayCheckOwner);
+    const isShown = ({ fault, file, line }: Violation): boolean =>
+      !ASSUMES_NO_CHECK.has(fault) || !checks.some((one) => one.file === file && lineOf(one) === line);
     return judge(
       paths,
       () => [],
       () => false,
     )
       .filter((verdict) => !mayLimitRate(verdict, paths))
-      .flatMap((verdict) => untied({ ...verdict, key: '{…}' }, SCRIPT_NOTE));
+      .flatMap((verdict) =>
+        untied(
+          {
+            ...verdict,
+            key: '{…}',
+            violations: verdict.violations.filter(isShown),
+            latent: verdict.latent?.filter(isShown) ?? [],
+          },
+          SCRIPT_NOTE,
+        ),
+      );
   });
 }
 
-/** A room or a seat is also entered and left, and an account is also locked. */
-function isNamedLikeLock({ holder, name, file }: NamedScript): boolean {
-  const names = words(holder, name, basename(file));
-  if (/\bacquire/.test(names) || SEMAPHORE.test(names)) return true;
-  return LOCK.test(names) && !NOT_A_LOCK.test(names) && !/\b(account|user|login)\b/.test(names);
+/**
+ * It takes the noun: a coupon is also acquired, a delivery also has slots, and `lockPrice` locks a price. An
+ * account's lock keeps its user out.
+ */
+function isNamedLikeLock({ holder, name, file, embedded }: NamedScript): boolean {
+  const own = words(name);
+  const isVerb = /^(try )?lock /.test(own) && withoutRole(own) !== '';
+  const around = words(holder, embedded && basename(file));
+  const names = `${around} ${own}`;
+  if (NOT_A_LOCK.test(names)) return false;
+  if (/semaphor|concurren/.test(names) || (/\bacquire/.test(names) && SEMAPHORE.test(names))) return true;
+  return LOCK_KEY.test(isVerb ? around : names) && !/\b(account|user|login)\b/.test(names);
+}
+
+/** It reads and takes an argument, so it may check the owner in a way that is not understood. */
+function mayCheckOwner({ literals }: NamedScript): boolean {
+  const source = literals.join('');
+  return /['"](h?m?get\w*|hexists)['"]/i.test(source) && /ARGV|@\w/.test(source);
 }
 
 /** Nothing shows which of several keys is the lock, or what a cleanup script is run on. */
@@ -75,6 +109,10 @@ function mayDeleteOtherKey(script: NamedScript): boolean {
     (/KEYS\[(?!1\])/.test(source) || /\b(clean(up)?|prune)\b/.test(words(script.name)))
   );
 }
+
+/** Where its findings are reported. */
+const lineOf = (script: NamedScript): number =>
+  script.line - 1 + (firstWriteOf(script) ?? firstRemovalOf(script));
 
 const firstWriteOf = ({ file, literals, name }: NamedScript): number | undefined =>
   scriptCandidate(file, literals.join(''), name)[0]?.line;

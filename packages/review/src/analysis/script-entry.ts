@@ -11,9 +11,11 @@ import { scriptOf } from './script.ts';
 const ROLE =
   /\b(try|acquire|obtain|take|enter|claim|reserve|release|leave|exit|free|renew|extend|refresh|heartbeat|clean(up)?|prune|(un ?)?lock|scripts?|lua|redis|src|source)\b/g;
 
+export const withoutRole = (names: string): string => words(names.replace(ROLE, ''));
+
 /** The scripts with the same subject are assumed to get the same keys. */
 export const subjectOf = ({ group, holder, name }: NamedScript): string =>
-  `${group} ${words(words(holder, name).replace(ROLE, ''))}`;
+  `${group} ${withoutRole(words(holder, name))}`;
 
 /** The made-up keys identify a lock across files, although they have no literal part. */
 export const isScriptKey = (key: string): boolean => /^\{\d+ KEYS\[\d+\]\}$/.test(key);
