@@ -3,11 +3,23 @@ import type { Event } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { identity, type Value } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
-import { type Change, isChange, isLimitOn } from './permit-use.ts';
+import { sameKey } from './hold.ts';
+import { type Change, isChange, isLimitOn, undoes } from './permit-use.ts';
 
-/** Rewrites that SET as the change that the other paths make to the counter. Takes the paths of one entry point. */
-export function withCounterStarts(paths: readonly Path[]): readonly Path[] {
-  const takes = new Map(paths.flatMap(limitedChanges).map((change) => [change.key, change]));
+/**
+ * Rewrites that SET as the change that the other paths make to the counter.
+ * @param paths those of one entry point
+ * @param changes those of all entry points. A count that nothing undoes may be a lock's count of refusals.
+ */
+export function withCounterStarts(paths: readonly Path[], changes: readonly Change[]): readonly Path[] {
+  const isReturned = (take: Change): boolean =>
+    changes.some((one) => undoes(one, take) && sameKey(one.key, take.key));
+  const takes = new Map(
+    paths
+      .flatMap(limitedChanges)
+      .filter(isReturned)
+      .map((change) => [change.key, change]),
+  );
   if (takes.size === 0) return paths;
   return paths.map((path) => ({
     ...path,

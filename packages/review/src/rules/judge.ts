@@ -13,6 +13,7 @@ import { fallsBack } from './fallback.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
 import { isSlot, type Lock, locksOf } from './lock.ts';
 import type { Outage } from './permit-attempts.ts';
+import { isChange } from './permit-use.ts';
 import { ignoresRefusal } from './refusal.ts';
 import type { Violation } from './rule.ts';
 import { RULES } from './rules.ts';
@@ -80,8 +81,9 @@ function noteOnFallback(holds: Lock['holds']): string | undefined {
 const failsOpen = (found: readonly Violation[]): boolean => found.some(({ fault }) => fault === 'fails-open');
 
 export function judge(interpreted: readonly Path[], inOutage: Outage, mayBeIgnored: MayBeIgnored): Verdict[] {
+  const changes = [...new Set(interpreted.flatMap(({ events }) => events.filter(isChange)))];
   const paths = groupBy(withFlagResets(interpreted), ({ entry }) => entry)
-    .map(withCounterStarts)
+    .map((own) => withCounterStarts(own, changes))
     .flatMap(withCheckThenSet);
   const semaphores = semaphoresOf(paths, inOutage);
   const locks = locksOf(paths);
