@@ -48,6 +48,12 @@ describe.each([
     [`assert(got); try { await pay(id); } ${RELEASE}`, 'clear'],
     [`mustHave(got); try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`if (!got) ctx.throw(503); try { await pay(id); } ${RELEASE}`, 'doubt'],
+    [`if (!got) error(503); try { await pay(id); } ${RELEASE}`, 'doubt'],
+    [`if (!got) logger.error('down'); try { await pay(id); } ${RELEASE}`, 'fails-open'],
+    [`const { fence } = got; try { await pay(id); } ${RELEASE}`, 'doubt'],
+    [`const fence = got.fence; try { await pay(id); } ${RELEASE}`, 'doubt'],
+    [`const guard = new Guard(got); try { await pay(id); } ${RELEASE}`, 'doubt'],
+    [`tokenSchema.parse(got); try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`countAttempt(); if (!got) return; try { await pay(id); } ${RELEASE}`, 'clear'],
     [`if (!got) throw new Busy(); try { await pay(id); } ${RELEASE}`, 'clear'],
   ] as const)('%s: %s', async ([body, verdict]) => {
@@ -163,6 +169,7 @@ test.for([
   ['assert name', 'fails-open'],
   ['if not token: sys.exit(1)', 'clear'],
   ['if not token: logger.fatal("no lock")', 'fails-open'],
+  ['if not token: cli.error("no lock")', 'doubt'],
   ['if not token: task.retry(countdown=5)', 'doubt'],
   ['if token: counters[name] += 1', 'doubt'],
   ['if token: redis.hset("state", name, 1)', 'doubt'],
@@ -182,4 +189,47 @@ def job(task, name):
     redis.eval(${UNLOCK}, 1, "lock:a", token)
 `;
   expect(await verdictOn('py', code)).toBe(verdict);
+});
+
+test.for([
+  ['val got = acquireLock(token); WORK', 'fails-open'],
+  ['val got = acquireLock(token)!!; WORK', 'clear'],
+  ['val got = acquireLock(token) as String; WORK', 'clear'],
+  ['val got = acquireLock(token) as? String; WORK', 'fails-open'],
+  ['val got = acquireLock(token) ?: error("down"); WORK', 'clear'],
+  ['acquireLock(token)?.also { WORK }', 'doubt'],
+] as const)('a Kotlin caller that runs `%s`: %s', async ([body, verdict]) => {
+  const work = `try { ship() } finally { jedis.eval(${UNLOCK}, listOf("lock:a"), listOf(token)) }`;
+  const code = `fun acquireLock(token: String): String? {
+  try {
+    while (jedis.set("lock:a", token, SetParams().nx().ex(9)) == null) { Thread.sleep(50) }
+    return token
+  } catch (e: Exception) { return null }
+}
+fun job(token: String) {
+  ${body.replace('; ', '\n').replace('WORK', work)}
+}`;
+  expect(await verdictOn('kt', code)).toBe(verdict);
+});
+
+test.for([
+  ['logger.warn("down") unless token', 'fails-open'],
+  ['give_up unless token', 'doubt'],
+  ['token or give_up', 'doubt'],
+] as const)('a Ruby caller that first runs `%s`: %s', async ([statement, verdict]) => {
+  const code = `def acquire_lock
+  token = SecureRandom.uuid
+  sleep 1 until redis.set("lock:a", token, nx: true, ex: 9)
+  token
+rescue Redis::BaseError
+  nil
+end
+def job(order)
+  token = acquire_lock()
+  ${statement}
+  ship(order)
+  redis.eval(${UNLOCK}, keys: ["lock:a"], argv: [token])
+end
+`;
+  expect(await verdictOn('rb', code)).toBe(verdict);
 });

@@ -24,8 +24,10 @@ const LOGGING =
 const LOGGER =
   /(^|\.|\{|\()(_?log(ger)?|console|logging|slog|fmt|out|err|metrics?|stats|statsd|rails\.logger)\b/i;
 
+export const isLogger = (of: Value | undefined): boolean => of !== undefined && LOGGER.test(identity(of));
+
 export function isLogging(name: string, of: Value | undefined): boolean {
-  return LOGGING.test(name) || (of !== undefined && LOGGER.test(identity(of)));
+  return LOGGING.test(name) || isLogger(of);
 }
 
 export function known(name: string, of: Value | undefined, args: readonly Arg[]): Value | undefined {

@@ -15,7 +15,6 @@ import { commandWords, forwardedCommand } from './forwarders.ts';
 import { groupOf, isEnd } from './group.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invoke, invokeValue } from './invoke.ts';
-import { languageCall } from './language-call.ts';
 import { libraryLockOf } from './library.ts';
 import { useLibraryLock } from './library-lock.ts';
 import { entry } from './operators.ts';
@@ -26,7 +25,7 @@ import type { Scope, State } from './scope.ts';
 import { NO_EVENTS, set } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
 import { sendsAsWritten } from './sends-as-written.ts';
-import { withStop } from './stops.ts';
+import { markedLanguageCall } from './stops.ts';
 import { familyOf } from './symbols.ts';
 import { successAfterError } from './tries.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from './value.ts';
@@ -111,7 +110,7 @@ function callWith(invocation: Invocation): Outcome[] {
     watchCall(invocation) ??
     optionBuilderCall(invocation) ??
     commandCall(invocation, alias ?? call.name) ??
-    languageCall(interpreter, call, of, args, withStop(interpreter, call, args, state, scope), scope)
+    markedLanguageCall(interpreter, call, of, args, state, scope)
   );
 }
 

@@ -66,6 +66,7 @@ export type Event =
         | 'clean'
         | 'wait'
         | 'stop'
+        | 'may-stop'
         | 'again'
         | 'agree'
         | 'offline';

@@ -20,6 +20,7 @@ import { mergePaths, type Outcome } from './outcome.ts';
 import { events, note, type Scope, START, type State } from './scope.ts';
 import { Sender } from './send.ts';
 import { isOversized } from './size.ts';
+import { withUseOf } from './stops.ts';
 import type { SymbolTable } from './symbols.ts';
 import { successAfterError, Tries } from './tries.ts';
 import { FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
@@ -215,7 +216,13 @@ export class Interpreter {
     return note(state, event as unknown as Event, this.shallow && isIncidental(what, key, state));
   }
 
-  run(code: Code, state: State, scope: Scope): Outcome[] {
+  run(code: Code, state: State, scope: Scope, throwsIfNull = code.throwsIfNull === true): Outcome[] {
+    if (throwsIfNull)
+      return this.run(code, state, scope, false).map((one) =>
+        one.how === 'on'
+          ? { ...one, state: withUseOf(this, one.value, code, one.state, scope, 'stop') }
+          : one,
+      );
     if (state.truncated || ++this.#steps > this.#budget)
       return [{ how: 'throw', value: NULL, state: { ...state, truncated: true } }];
     const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];
@@ -235,11 +242,11 @@ export class Interpreter {
             value.is === 'function' && value.fn.decorators.some((one) => /property$/.test(one));
           return isGetter
             ? invoke(this, value.fn, [], next, scope, code.line, of.is === 'instance' ? of : undefined)
-            : on(value, next);
+            : on(value, withUseOf(this, of, code, next, scope));
         });
       case 'index':
         return this.all([code.of, code.index], state, scope, ([of, index], next) =>
-          on(part(of, index), next),
+          on(part(of, index), withUseOf(this, of, code, next, scope)),
         );
       case 'text':
         return this.all(code.parts, state, scope, (parts, next) => on(joined(parts), next));
@@ -264,9 +271,11 @@ export class Interpreter {
       case 'binary':
         return binary(this, code, state, scope);
       case 'assign':
-        return this.after(code.value, state, scope, (value, next) =>
-          on(value, this.names.assign(code.target, value, next, scope, code.declares)),
-        );
+        return this.after(code.value, state, scope, (value, next) => {
+          const unpacks = code.target.is === 'list' || code.target.is === 'object';
+          const used = unpacks ? withUseOf(this, value, code, next, scope) : next;
+          return on(value, this.names.assign(code.target, value, used, scope, code.declares));
+        });
       case 'block':
         return this.#block(code.items, state, scope);
       case 'if':

@@ -105,7 +105,7 @@ export function nextRound(state: State): State {
 }
 
 export const NO_EVENTS = 7;
-const QUIET = new Set<Event['what']>(['work', 'wait']);
+const QUIET = new Set<Event['what']>(['work', 'wait', 'may-stop']);
 
 /** Paths that differ only in `quiet` events may be merged. */
 export function note(state: State, event: Event, quiet: boolean): State {

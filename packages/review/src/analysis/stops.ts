@@ -1,30 +1,71 @@
-/** Exits and failed assertions, after which a caller that got a Redis error does no more work. */
-import type { Call } from '../syntax/code.ts';
+/** Marks where a caller that got a Redis error stops, or may stop, before it does more work. */
+import type { Call, Code } from '../syntax/code.ts';
 import { namesIn } from '../syntax/walk.ts';
+import { isLogger } from './builtins.ts';
 import type { Interpreter } from './interpreter.ts';
+import { languageCall } from './language-call.ts';
+import type { Outcome } from './outcome.ts';
 import { events, type Scope, type State } from './scope.ts';
-import { type Arg, truth } from './value.ts';
+import { type Arg, truth, type Value } from './value.ts';
 
 /** These match the receiver and the name, joined by dots. */
 const EXIT = /^((sys|os|process|System|Environment|Deno|Kernel)\.)?(_?[eE]xit(Process)?|die)$/;
 const GO_EXIT = /(^|\.)(panic|(Fatal|Panic)(f|ln)?)$/;
 const ASSERTION = /^(assert(\.ok)?|invariant)$|(^|\.)(require|check)No[nt]Null$/;
+/** `isLogging` skips these, although only a logger's are sure to return. */
+const MAY_EXIT = /^(errorf?|fatal|exit|panic|require)$/i;
+
+type Mark = 'stop' | 'may-stop';
 
 /** The path itself goes on, since handlers and `finally` blocks may or may not run. */
-export function withStop(
+function marked(interpreter: Interpreter, mark: Mark, line: number, state: State, scope: Scope): State {
+  return events(state).some((event) => event.what === 'acquire' && event.got === 'error')
+    ? interpreter.note(state, scope, line, mark, '')
+    : state;
+}
+
+const isNull = (value: Value | undefined): boolean => value?.is === 'constant' && value.value === null;
+
+/** Code that uses a part of a null value throws, or is skipped, as with `token?.let { … }`. */
+export function withUseOf(
   interpreter: Interpreter,
-  call: Call,
-  [first]: readonly Arg[],
+  value: Value | undefined,
+  { line }: Code,
   state: State,
   scope: Scope,
+  mark: Mark = 'may-stop',
 ): State {
-  if (!state.failed) return state;
+  return state.failed && isNull(value) ? marked(interpreter, mark, line, state, scope) : state;
+}
+
+/** Evaluates a `languageCall`, and marks it if it stops the caller or may do so. */
+export function markedLanguageCall(
+  interpreter: Interpreter,
+  call: Call,
+  of: Value | undefined,
+  args: readonly Arg[],
+  state: State,
+  scope: Scope,
+): Outcome[] {
+  const run = (from: State): Outcome[] => languageCall(interpreter, call, of, args, from, scope);
+  if (!state.failed) return run(state);
+  const mark = (what: Mark, from: State): State => marked(interpreter, what, call.line, from, scope);
+  if (isStop(call, args, scope)) return run(mark('stop', state));
+  if (isLogger(of)) return run(state);
+  if (isNull(of) || MAY_EXIT.test(call.name)) return run(mark('may-stop', state));
+  // A conversion or a constructor may reject null. A call that counts as work is compared with a holder's instead.
+  const getsNull = args.some(({ value }) => isNull(value));
+  return run(state).map((one) =>
+    getsNull && one.state.steps === state.steps ? { ...one, state: mark('may-stop', one.state) } : one,
+  );
+}
+
+function isStop(call: Call, [first]: readonly Arg[], { unit }: Scope): boolean {
   const callee = [...namesIn(call.of), call.name].join('.');
-  const stops =
+  return (
     EXIT.test(callee) ||
-    (scope.unit.language === 'go' && GO_EXIT.test(callee)) ||
-    (ASSERTION.test(callee) && first !== undefined && truth(first.value) === false);
-  return stops && events(state).some((event) => event.what === 'acquire' && event.got === 'error')
-    ? interpreter.note(state, scope, call.line, 'stop', '')
-    : state;
+    (unit.language === 'go' && GO_EXIT.test(callee)) ||
+    (unit.language === 'kotlin' && callee === 'error') ||
+    (ASSERTION.test(callee) && first !== undefined && truth(first.value) === false)
+  );
 }

@@ -2,7 +2,7 @@
 import { callStack } from '../analysis/event.ts';
 import { identity, truth } from '../analysis/value.ts';
 import { groupBy } from '../multimap.ts';
-import type { Fn } from '../syntax/code.ts';
+import type { Code, Fn } from '../syntax/code.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { ACQUIRE, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { fallsBack } from './fallback.ts';
@@ -95,13 +95,21 @@ export function proceeding(holds: readonly Hold[]): Proceeding | undefined {
   return { hold, isSure: isTraced && isUnguarded && isUnaware && isProtected };
 }
 
-/** Before the work, it makes a call that no holder makes with these arguments. That call may throw. */
-function mayBeStopped({ calls }: Hold, work: readonly Work[], won: readonly Hold[]): boolean {
+/** Before the work, it runs code that may throw, such as a call that no holder makes with these arguments. */
+function mayBeStopped(
+  { acquire, calls, doubtfulCalls }: Hold,
+  work: readonly Work[],
+  won: readonly Hold[],
+): boolean {
   const last = calls.findLastIndex((call) =>
     work.some((one) => workId(one) === workId(call) || isSameCall(one, call)),
   );
   const usual = won.flatMap((hold) => hold.calls);
-  return calls.slice(0, last).some((call) => !usual.some((one) => isSameCall(one, call)));
+  return (
+    guardsOf(acquire).some(hasUnreadBranch) ||
+    calls.slice(0, last + 1).some((call) => doubtfulCalls.has(call)) ||
+    calls.slice(0, last).some((call) => !usual.some((one) => isSameCall(one, call)))
+  );
 }
 
 /** Only holders send some command or make some assignment, so the calls that all make may need no lock. */
@@ -109,25 +117,40 @@ function holdersChangeMore({ acquire, works }: Hold, won: readonly Hold[]): bool
   const sendsMore = won.some(({ criticalSection, calls }) =>
     [...criticalSection].some((id) => !works.has(id) && !calls.some((call) => workId(call) === id)),
   );
-  return (
-    sendsMore ||
-    callStack(acquire)
-      .slice(0, -1)
-      .some(({ scope, line }) => assignsIfHeld(scope.fn, line))
-  );
+  return sendsMore || guardsOf(acquire).some(assignsToPart);
 }
 
-/** `token = acquire()` on this line, and later `if token: totals[id] += 1`. */
-function assignsIfHeld({ body }: Fn, line: number): boolean {
-  const results = new Set<string>();
-  let assigns = false;
-  walk(body, (code) => {
-    if (code.is === 'assign' && code.line === line)
-      for (const name of namesIn(code.target)) results.add(name);
-    if (code.is !== 'if' || !namesIn(code.test).some((name) => results.has(name))) return;
-    walk(code, (one) => {
-      assigns ||= one.is === 'assign' && (one.target.is === 'index' || one.target.is === 'member');
+type Guard = Extract<Code, { is: 'if' | 'binary' }>;
+
+/** The callers' conditions on the result: `token = acquire()` and later `if token`, or `acquire() or fail`. */
+function guardsOf(acquire: Hold['acquire']): Guard[] {
+  const guards: Guard[] = [];
+  for (const { scope, line } of callStack(acquire).slice(0, -1)) {
+    const results = new Set<string>();
+    const isResult = (test: Code): boolean =>
+      test.line === line || namesIn(test).some((name) => results.has(name));
+    walk(scope.fn.body, (code) => {
+      if (code.is === 'assign' && code.line === line)
+        for (const name of namesIn(code.target)) results.add(name);
+      if (code.is === 'if' && isResult(code.test)) guards.push(code);
+      if (code.is === 'binary' && /^(\|\||&&|\?\?)$/.test(code.op) && isResult(code.left)) guards.push(code);
     });
+  }
+  return guards;
+}
+
+/** Ruby's `fail`, PHP's `die` and a `goto` are read as mere names, or not at all. */
+function hasUnreadBranch(guard: Guard): boolean {
+  const isUnread = (code: Code | undefined): boolean =>
+    code?.is === 'block' ? code.items.some(isUnread) : code?.is === 'name' || code?.is === 'nothing';
+  return (guard.is === 'if' ? [guard.then, guard.else] : [guard.right]).some(isUnread);
+}
+
+/** `if token: totals[id] += 1` */
+function assignsToPart(guard: Guard): boolean {
+  let assigns = false;
+  walk(guard, (one) => {
+    assigns ||= one.is === 'assign' && (one.target.is === 'index' || one.target.is === 'member');
   });
   return assigns;
 }

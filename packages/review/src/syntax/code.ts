@@ -5,6 +5,8 @@ interface Node {
   readonly line: number;
   /** `...items`, `*items`, `**options` */
   readonly spread?: true;
+  /** Kotlin's `value!!` and `value as Type` */
+  readonly throwsIfNull?: true;
 }
 
 export interface Argument {
@@ -164,6 +166,8 @@ export interface Unit {
   readonly enumMembers: Set<string>;
   /** For a name that is imported from a relative path, that path without its extension (JavaScript). */
   readonly imports: Map<string, string>;
+  /** For a name that is imported from any module, that module as it is written (JavaScript, Python). */
+  readonly modules: Map<string, string>;
   /** The top-level code. */
   top: Code;
 }

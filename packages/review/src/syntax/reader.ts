@@ -42,6 +42,7 @@ export class Reader {
       functions: [],
       nested: [],
       imports: new Map(),
+      modules: new Map(),
       classes: [],
       enumMembers: new Set(),
       top: { is: 'nothing', line: 1 },

@@ -176,7 +176,7 @@ export const KOTLIN: Rules = {
   long_literal: number,
   unary_expression: (tree, reader) => {
     const [operand, operator] = tree.children;
-    if (operator?.type === '!!') return reader.code(operand);
+    if (operator?.type === '!!') return { ...reader.code(operand), throwsIfNull: true };
     return /^(\+\+|--)|(\+\+|--)$/.test(reader.text(tree)) ? count(tree, reader) : unary(tree, reader);
   },
   navigation_expression: negatable((tree, reader) => {
@@ -188,7 +188,10 @@ export const KOTLIN: Rules = {
     const [of, index] = named(tree);
     return { is: 'index', of: reader.code(of), index: reader.code(index), line: tree.line };
   },
-  as_expression: (tree, reader) => reader.code(field(tree, 'left')),
+  as_expression: (tree, reader) => {
+    const value = reader.code(field(tree, 'left'));
+    return child(tree, 'as?', 'nullable_type') ? value : { ...value, throwsIfNull: true };
+  },
   range_expression: list,
   binary_expression: (tree, reader) => {
     const [left, right] = [reader.code(field(tree, 'left')), reader.code(field(tree, 'right'))];
