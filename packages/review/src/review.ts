@@ -4,7 +4,7 @@
 
 import { basename } from 'node:path';
 import { CallGraph } from './analysis/call-graph.ts';
-import { decoratedPaths } from './analysis/decorators.ts';
+import { decoratedPaths, tracedDecorators } from './analysis/decorators.ts';
 import { Interpreter, type Path } from './analysis/interpreter.ts';
 import { markSpelledCommands } from './analysis/spelled-commands.ts';
 import { type Project, SymbolTable } from './analysis/symbols.ts';
@@ -34,6 +34,7 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
   ];
   const callGraph = new CallGraph(units, symbols, candidates);
   const interpreter = new Interpreter(symbols, callGraph);
+  const decorators = tracedDecorators(units, interpreter);
   const paths: Path[] = [];
   for (const unit of units) {
     onUnit();
@@ -47,7 +48,7 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
         continue;
       if (callGraph.isEntryPoint(fn)) paths.push(...interpreter.paths(fn).filter(concernsKey));
     }
-    paths.push(...decoratedPaths(unit, interpreter).filter(concernsKey));
+    paths.push(...decoratedPaths(unit, decorators, interpreter).filter(concernsKey));
   }
   const textual = sources.flatMap(({ path, text }) => textCandidates(path, text));
   const missed = textual.filter(

@@ -119,3 +119,14 @@ test.for([
 class Jobs { @Alone(${args}) async run() { await work(); } }`;
   for (const extension of ['js', 'ts']) expect(await timeoutsIn(extension, code)).toBe(timeout);
 });
+
+test.for([
+  ['a method of that name', "@app.alone('b')\ndef other():\n    work()\n"],
+  ["another package's decorator", "from scheduler import alone\n@alone('b')\ndef other():\n    work()\n"],
+  ['a plain call', "other = alone('b')(work)\n"],
+  ['a use as an argument', "other = partial(alone, 'b')\n"],
+] as const)('%s leaves the expiry of a decorator unknown', async ([, other]) => {
+  const use = "@alone('a', 9)\ndef job():\n    work()\n";
+  for (const decorator of Object.values(DECORATORS))
+    expect(await timeoutsIn('py', decorator, use, other)).not.toMatch(/^(yes|no)$/);
+});

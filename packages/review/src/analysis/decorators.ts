@@ -1,17 +1,33 @@
 /** Applies the project's decorators, so that a lock in one is judged with the expiry that each use gives it. */
+import { basename, parse } from 'node:path';
 import { groupBy } from '../multimap.ts';
 import type { Argument, Code, Fn, Unit } from '../syntax/code.ts';
 import { call, callOf } from '../syntax/common.ts';
-import { definesFunction } from '../syntax/walk.ts';
+import { definesFunction, walk } from '../syntax/walk.ts';
 import { DURATION } from '../vocabulary.ts';
 import type { Interpreter, Path } from './interpreter.ts';
 
+const decoratorsOf = (functions: readonly Fn[]): Code[] =>
+  functions.flatMap(({ decoratedBy = [] }) => decoratedBy);
+
+/** The decorators to apply: those of which every use is traced, since any other use may give another expiry. */
+export function tracedDecorators(units: readonly Unit[], interpreter: Interpreter): Map<Code, Fn> {
+  const uses = units.flatMap((unit) =>
+    decoratorsOf(unit.functions).flatMap((decorator): [Code, Fn][] => {
+      const fn = definitionOf(decorator, unit, interpreter);
+      return fn ? [[decorator, fn]] : [];
+    }),
+  );
+  const untraced = uses.length > 0 ? usedOtherwise(units, interpreter) : undefined;
+  return new Map(uses.filter(([decorator]) => !untraced?.has(nameOf(decorator))));
+}
+
 /** The paths through the wrappers that the unit's decorators return. */
-export function decoratedPaths(unit: Unit, interpreter: Interpreter): Path[] {
-  const uses = unit.functions.flatMap(({ decoratedBy = [] }) => decoratedBy);
-  return uses.flatMap((decorator) => {
-    const body = applicationOf(withSpreadDurations(decorator, unit, interpreter), unit, interpreter);
-    if (body === undefined) return [];
+export function decoratedPaths(unit: Unit, traced: ReadonlyMap<Code, Fn>, interpreter: Interpreter): Path[] {
+  return decoratorsOf(unit.functions).flatMap((decorator) => {
+    const definition = traced.get(decorator);
+    if (definition === undefined) return [];
+    const body = applicationOf(withSpreadDurations(decorator, unit, interpreter), definition);
     const paths = interpreter.paths({
       name: '',
       parameters: [],
@@ -40,17 +56,43 @@ function withSpreadDurations(decorator: Code, unit: Unit, { symbols }: Interpret
   return { ...decorator, args: [...args, ...supplied] };
 }
 
-/** The code that makes the wrapper, if the decorator may take a lock. The wrapper then runs as an escaping closure. */
-function applicationOf(decorator: Code, unit: Unit, { symbols, callGraph }: Interpreter): Code | undefined {
+/** The code that makes the wrapper, which then runs as an escaping closure. */
+function applicationOf(decorator: Code, { owner }: Fn): Code {
   const { line } = decorator;
-  const name = 'name' in decorator ? decorator.name : '';
   const task = [{ value: { is: 'name', name: 'task', line } as Code }];
-  const decorates = symbols.class(name, unit)?.methods.get('__call__');
-  if (decorates !== undefined)
-    return decorator.is === 'call' && callGraph.isEntryPoint(decorates)
-      ? call(decorator, '__call__', task, line)
-      : undefined;
-  if (!symbols.functions(name, unit).some((fn) => definesFunction(fn.body) && callGraph.isEntryPoint(fn)))
-    return undefined;
+  if (owner !== undefined) return call(decorator, '__call__', task, line);
   return decorator.is === 'call' ? decorator : callOf(decorator, task, line);
+}
+
+const nameOf = (code: Code): string => ('name' in code ? code.name : '');
+
+/** The function or `__call__` method that the decorator refers to, if it may take a lock. */
+function definitionOf(decorator: Code, unit: Unit, { symbols, callGraph }: Interpreter): Fn | undefined {
+  const name = nameOf(decorator);
+  const method = decorator.is === 'call' ? symbols.class(name, unit)?.methods.get('__call__') : undefined;
+  const fn = method ?? symbols.function(name, unit);
+  if (fn === undefined || !definesFunction(fn.body) || !callGraph.isEntryPoint(fn)) return undefined;
+  const receiver = 'of' in decorator ? decorator.of : undefined;
+  const module = receiver ? nameOf(receiver) : unit.modules.get(name);
+  if (module === undefined) return fn;
+  // A package may export what one of its files defines.
+  const { dir, name: file } = parse(fn.unit.path);
+  const last = module.split(/[./]/).at(-1);
+  return last === file || last === basename(dir) ? fn : undefined;
+}
+
+/** The names that are called or passed on, or that decorate something in a way that is not traced. */
+function usedOtherwise(units: readonly Unit[], interpreter: Interpreter): Set<string> {
+  const names = new Set<string>();
+  const visit = (code: Code): void => {
+    if (code.is === 'call')
+      for (const one of [code, ...code.args.map(({ value }) => value)]) names.add(nameOf(one));
+  };
+  for (const unit of units) {
+    for (const body of [unit.top, ...unit.functions.map((fn) => fn.body)]) walk(body, visit);
+    for (const one of decoratorsOf(unit.nested)) names.add(nameOf(one));
+    for (const one of decoratorsOf(unit.functions))
+      if (definitionOf(one, unit, interpreter) === undefined) names.add(nameOf(one));
+  }
+  return names;
 }

@@ -75,6 +75,18 @@ function decoratorsIn(sources: readonly Source[]): Set<string> {
   return new Set(definitions.map(({ name }) => name));
 }
 
+/** Parses the files that mention one of the names. */
+async function filesUsing(names: readonly string[], files: readonly SourceFile[]): Promise<Source[]> {
+  if (names.length === 0) return [];
+  const mention = new RegExp(`\\b(${names.join('|')})\\b`);
+  const found: Source[] = [];
+  for (const file of files) {
+    const read = await readSource(file.path, file.named);
+    if ('text' in read && mention.test(read.text)) found.push(await parsed(file, read.text));
+  }
+  return found;
+}
+
 export async function load(
   files: readonly SourceFile[],
   unsupported: readonly string[],
@@ -87,8 +99,9 @@ export async function load(
     push(skipped, reason, path);
     unreadLines.set(path, [firstLockLine(text)]);
   };
+  const decorators = new Set<string>();
   // Such a file may take a lock through a decorator, without a word about it.
-  const decorated: { file: SourceFile; text: string; names: string[] }[] = [];
+  const others: SourceFile[] = [];
   let lines = 0;
   let usesDjango = false;
   await prepare('lua');
@@ -112,6 +125,9 @@ export async function load(
     }
     usesDjango ||= file.language === 'python' && DJANGO.test(text);
     lines += text.split('\n').length;
+    const mayDecorate =
+      file.context === undefined && /^(python|typescript|javascript|tsx)$/.test(file.language);
+    if (mayDecorate) for (const [, name = ''] of text.matchAll(DECORATOR)) decorators.add(name);
     if (file.language === 'lua') {
       if (LUA.test(text)) sources.push({ ...file, text, brokenLines: [] });
     } else if (
@@ -119,14 +135,11 @@ export async function load(
       ACQUIRES.test(text)
     )
       sources.push(await parsed(file, text));
-    else if (file.context === undefined && /^(python|typescript|javascript|tsx)$/.test(file.language)) {
-      const names = [...text.matchAll(DECORATOR)].map(([, name = '']) => name);
-      if (names.length > 0) decorated.push({ file, text, names });
-    }
+    else if (mayDecorate) others.push(file);
   }
   const lockers = decoratorsIn(sources.filter(({ text }) => ACQUIRES.test(text) || LOCK_CALL.test(text)));
-  for (const { file, text, names } of decorated)
-    if (names.some((name) => lockers.has(name))) sources.push(await parsed(file, text));
+  const used = [...decorators].filter((name) => lockers.has(name));
+  for (const source of await filesUsing(used, others)) sources.push(source);
   for (const path of unsupported) {
     const read = await readSource(path);
     if ('text' in read && !isGenerated(path, read.text) && mayLock(read.text))

@@ -223,9 +223,11 @@ export const JAVASCRIPT: Rules = {
   type_alias_declaration: nothing,
   import_statement: (tree, reader) => {
     const from = reader.text(field(tree, 'source')).slice(1, -1);
-    const names = from.startsWith('.') ? reader.text(child(tree, 'import_clause')).match(/\w+/g) : undefined;
-    for (const name of names ?? [])
-      reader.unit.imports.set(name, join(dirname(reader.unit.path), from.replace(/\.[cm]?[jt]s$/, '')));
+    const module = from.replace(/\.[cm]?[jt]s$/, '');
+    for (const name of reader.text(child(tree, 'import_clause')).match(/\w+/g) ?? []) {
+      reader.unit.modules.set(name, module);
+      if (from.startsWith('.')) reader.unit.imports.set(name, join(dirname(reader.unit.path), module));
+    }
     return nothing(tree, reader);
   },
   member_expression: member,

@@ -211,6 +211,10 @@ export const PYTHON: Rules = {
   yield: (tree, reader) => ({ is: 'yield', value: reader.code(named(tree)[0]), line: tree.line }),
   pass_statement: nothing,
   import_statement: nothing,
-  import_from_statement: nothing,
+  import_from_statement: (tree, reader) => {
+    const [module, ...names] = named(tree).map((one) => reader.text(one));
+    for (const name of names.join().match(/\w+/g) ?? []) reader.unit.modules.set(name, module ?? '');
+    return nothing(tree, reader);
+  },
   type: nothing,
 };
