@@ -20,7 +20,7 @@ import { mergePaths, type Outcome } from './outcome.ts';
 import { events, note, type Scope, START, type State } from './scope.ts';
 import { Sender } from './send.ts';
 import { isOversized } from './size.ts';
-import { withUseOf } from './stops.ts';
+import { asserted, withUseOf } from './stops.ts';
 import type { SymbolTable } from './symbols.ts';
 import { successAfterError, Tries } from './tries.ts';
 import { FALSE, identity, NULL, TRUE, truth, unknown, type Value } from './value.ts';
@@ -216,13 +216,8 @@ export class Interpreter {
     return note(state, event as unknown as Event, this.shallow && isIncidental(what, key, state));
   }
 
-  run(code: Code, state: State, scope: Scope, throwsIfNull = code.throwsIfNull === true): Outcome[] {
-    if (throwsIfNull)
-      return this.run(code, state, scope, false).map((one) =>
-        one.how === 'on'
-          ? { ...one, state: withUseOf(this, one.value, code, one.state, scope, 'stop') }
-          : one,
-      );
+  run(code: Code, state: State, scope: Scope, isAsserted = code.throwsIf !== undefined): Outcome[] {
+    if (isAsserted) return this.run(code, state, scope, false).map((one) => asserted(this, code, one, scope));
     if (state.truncated || ++this.#steps > this.#budget)
       return [{ how: 'throw', value: NULL, state: { ...state, truncated: true } }];
     const on = (value: Value, next = state): Outcome[] => [{ how: 'on', value, state: next }];

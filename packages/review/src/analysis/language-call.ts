@@ -33,8 +33,6 @@ export function languageCall(
   // Flask and Laravel end the request with an exception.
   if (name === 'abort' && of === undefined && /^(python|php)$/.test(scope.unit.language))
     return interpreter.run({ is: 'throw', line }, state, scope);
-  // In these languages it is a statement, not a call that may be the work.
-  if (name === 'assert' && of === undefined && /^(python|java)$/.test(scope.unit.language)) return on(NULL);
   if (name === 'bind' && of?.is === 'function') return on(of);
   if (call.of?.is === 'name' && of?.is === 'list' && /^(push|append|add|Add)$/.test(name))
     return on(

@@ -33,9 +33,22 @@ export function withUseOf(
   { line }: Code,
   state: State,
   scope: Scope,
-  mark: Mark = 'may-stop',
 ): State {
-  return state.failed && isNull(value) ? marked(interpreter, mark, line, state, scope) : state;
+  return state.failed && isNull(value) ? marked(interpreter, 'may-stop', line, state, scope) : state;
+}
+
+/** Marks an outcome of code with `throwsIf`. */
+export function asserted(
+  interpreter: Interpreter,
+  { throwsIf, line }: Code,
+  outcome: Outcome,
+  scope: Scope,
+): Outcome {
+  const { how, value, state } = outcome;
+  const fails = how === 'on' && (throwsIf === 'null' ? isNull(value) : truth(value) === false);
+  return state.failed && fails
+    ? { ...outcome, state: marked(interpreter, 'stop', line, state, scope) }
+    : outcome;
 }
 
 /** Evaluates a `languageCall`, and marks it if it stops the caller or may do so. */

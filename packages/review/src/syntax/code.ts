@@ -5,8 +5,8 @@ interface Node {
   readonly line: number;
   /** `...items`, `*items`, `**options` */
   readonly spread?: true;
-  /** Kotlin's `value!!` and `value as Type` */
-  readonly throwsIfNull?: true;
+  /** `null`: Kotlin's `value!!` and `value as Type`. `falsy`: the condition of an `assert` statement. */
+  readonly throwsIf?: 'null' | 'falsy';
 }
 
 export interface Argument {

@@ -265,7 +265,12 @@ export const SHARED: Rules = {
   do_statement: doRule,
   return_statement: returnRule,
   throw_statement: throwRule,
-  assert_statement: (tree, reader) => call(undefined, 'assert', args(tree, reader), tree.line),
+  assert_statement: (tree, reader) => {
+    const [condition, ...message] = named(tree);
+    const test: Code = { ...reader.code(condition), throwsIf: 'falsy' };
+    if (message.length === 0) return test;
+    return { is: 'block', items: [test, ...message.map((one) => reader.code(one))], line: tree.line };
+  },
   break_statement: jump('break'),
   continue_statement: jump('continue'),
   true: constant(true),

@@ -176,7 +176,7 @@ export const KOTLIN: Rules = {
   long_literal: number,
   unary_expression: (tree, reader) => {
     const [operand, operator] = tree.children;
-    if (operator?.type === '!!') return { ...reader.code(operand), throwsIfNull: true };
+    if (operator?.type === '!!') return { ...reader.code(operand), throwsIf: 'null' };
     return /^(\+\+|--)|(\+\+|--)$/.test(reader.text(tree)) ? count(tree, reader) : unary(tree, reader);
   },
   navigation_expression: negatable((tree, reader) => {
@@ -190,7 +190,7 @@ export const KOTLIN: Rules = {
   },
   as_expression: (tree, reader) => {
     const value = reader.code(field(tree, 'left'));
-    return child(tree, 'as?', 'nullable_type') ? value : { ...value, throwsIfNull: true };
+    return child(tree, 'as?', 'nullable_type') ? value : { ...value, throwsIf: 'null' };
   },
   range_expression: list,
   binary_expression: (tree, reader) => {
