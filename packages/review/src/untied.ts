@@ -82,14 +82,14 @@ export function judgeUnsentScripts(
 
 /**
  * It takes the noun: a coupon is also acquired, a delivery also has slots, and `lockPrice` locks a price. An
- * account's lock keeps its user out.
+ * account's lock keeps its user out, and an optimistic lock compares versions.
  */
 function isNamedLikeLock({ holder, name, file, embedded }: NamedScript): boolean {
   const own = words(name);
   const isVerb = /^(try )?lock /.test(own) && withoutRole(own) !== '';
   const around = words(holder, embedded && basename(file));
   const names = `${around} ${own}`;
-  if (NOT_A_LOCK.test(names)) return false;
+  if (NOT_A_LOCK.test(names) || /optimistic/.test(names)) return false;
   if (/semaphor|concurren/.test(names) || (/\bacquire/.test(names) && SEMAPHORE.test(names))) return true;
   return LOCK_KEY.test(isVerb ? around : names) && !/\b(account|user|login)\b/.test(names);
 }

@@ -50,6 +50,7 @@ describe.each([
     [`if (!got) ctx.throw(503); try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`if (!got) error(503); try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`if (!got) logger.error('down'); try { await pay(id); } ${RELEASE}`, 'fails-open'],
+    [`if (!got) logger.throwError('down'); try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`const { fence } = got; try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`const fence = got.fence; try { await pay(id); } ${RELEASE}`, 'doubt'],
     [`const guard = new Guard(got); try { await pay(id); } ${RELEASE}`, 'doubt'],

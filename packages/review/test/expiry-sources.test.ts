@@ -123,6 +123,7 @@ class Jobs { @Alone(${args}) async run() { await work(); } }`;
 test.for([
   ['a method of that name', "@app.alone('b')\ndef other():\n    work()\n"],
   ["another package's decorator", "from scheduler import alone\n@alone('b')\ndef other():\n    work()\n"],
+  ['a renamed import', "from file0 import alone as solo\n@solo('b')\ndef other():\n    work()\n"],
   ['a plain call', "other = alone('b')(work)\n"],
   ['a use as an argument', "other = partial(alone, 'b')\n"],
 ] as const)('%s leaves the expiry of a decorator unknown', async ([, other]) => {

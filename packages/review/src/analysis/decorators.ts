@@ -81,7 +81,7 @@ function definitionOf(decorator: Code, unit: Unit, { symbols, callGraph }: Inter
   return last === file || last === basename(dir) ? fn : undefined;
 }
 
-/** The names that are called or passed on, or that decorate something in a way that is not traced. */
+/** The names that are called, passed on or renamed, or that decorate something in a way that is not traced. */
 function usedOtherwise(units: readonly Unit[], interpreter: Interpreter): Set<string> {
   const names = new Set<string>();
   const visit = (code: Code): void => {
@@ -90,6 +90,7 @@ function usedOtherwise(units: readonly Unit[], interpreter: Interpreter): Set<st
   };
   for (const unit of units) {
     for (const body of [unit.top, ...unit.functions.map((fn) => fn.body)]) walk(body, visit);
+    for (const name of unit.renamed) names.add(name);
     for (const one of decoratorsOf(unit.nested)) names.add(nameOf(one));
     for (const one of decoratorsOf(unit.functions))
       if (definitionOf(one, unit, interpreter) === undefined) names.add(nameOf(one));

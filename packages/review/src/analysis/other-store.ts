@@ -53,7 +53,7 @@ export function storeOf(
       ? 'redis'
       : 'other';
   // Redis stores strings, but a wrapper may serialise the object.
-  const isObject = command.rest[0]?.value.is === 'object';
+  const isObject = command.rest[0]?.value.is === 'object' && !namesIn(call).some(isSerialiser);
   return isObject && !/store|storage/i.test(receiver.join()) ? 'unconfirmed' : 'redis';
 }
 
@@ -77,6 +77,9 @@ function typeOf({ of }: Call, scope: Scope): string | undefined {
 /** The types of all fields that are named like the receiver, which may be none of them. */
 const namesakeTypes = ({ of }: Call, { unit }: Scope, symbols: SymbolTable): readonly string[] =>
   of?.is === 'member' ? symbols.fieldTypes(of.name, unit) : [];
+
+const isSerialiser = (name: string): boolean =>
+  /^(stringify|dumps|json_encode|serialize|to_json)$/i.test(name);
 
 const isCollection = (type: string): boolean => COLLECTION.test(type.replace(/^\*/, ''));
 

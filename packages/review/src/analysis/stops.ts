@@ -15,6 +15,8 @@ const ASSERTION = /^(assert(\.ok)?|invariant)$|(^|\.)(require|check)No[nt]Null$/
 /** `isLogging` skips these, although only a logger's are sure to return. */
 const MAY_EXIT = /^(errorf?|fatal|exit|panic|require)$/i;
 
+const THROWS = /throw|raise/i;
+
 type Mark = 'stop' | 'may-stop';
 
 /** The path itself goes on, since handlers and `finally` blocks may or may not run. */
@@ -64,7 +66,7 @@ export function markedLanguageCall(
   if (!state.failed) return run(state);
   const mark = (what: Mark, from: State): State => marked(interpreter, what, call.line, from, scope);
   if (isStop(call, args, scope)) return run(mark('stop', state));
-  if (isLogger(of)) return run(state);
+  if (isLogger(of)) return run(THROWS.test(call.name) ? mark('may-stop', state) : state);
   if (isNull(of) || MAY_EXIT.test(call.name)) return run(mark('may-stop', state));
   // A conversion or a constructor may reject null. A call that counts as work is compared with a holder's instead.
   const getsNull = args.some(({ value }) => isNull(value));

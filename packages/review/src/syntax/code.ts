@@ -168,6 +168,8 @@ export interface Unit {
   readonly imports: Map<string, string>;
   /** For a name that is imported from any module, that module as it is written (JavaScript, Python). */
   readonly modules: Map<string, string>;
+  /** The original names of what is imported with `as` (JavaScript, Python). */
+  readonly renamed: Set<string>;
   /** The top-level code. */
   top: Code;
 }

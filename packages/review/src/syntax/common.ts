@@ -284,3 +284,8 @@ export const SHARED: Rules = {
   number,
   this: ({ line }) => ({ is: 'self', line }),
 };
+
+/** Records the names that an import statement renames. */
+export function noteRenamed(tree: Tree, reader: Reader): void {
+  for (const name of reader.text(tree).match(/\b\w+(?=\s+as\s)/g) ?? []) reader.unit.renamed.add(name);
+}

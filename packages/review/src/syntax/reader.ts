@@ -43,6 +43,7 @@ export class Reader {
       nested: [],
       imports: new Map(),
       modules: new Map(),
+      renamed: new Set(),
       classes: [],
       enumMembers: new Set(),
       top: { is: 'nothing', line: 1 },

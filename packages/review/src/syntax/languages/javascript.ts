@@ -15,6 +15,7 @@ import {
   forRule,
   inner,
   list,
+  noteRenamed,
   nothing,
   plainString,
   SHARED,
@@ -228,6 +229,7 @@ export const JAVASCRIPT: Rules = {
       reader.unit.modules.set(name, module);
       if (from.startsWith('.')) reader.unit.imports.set(name, join(dirname(reader.unit.path), module));
     }
+    noteRenamed(tree, reader);
     return nothing(tree, reader);
   },
   member_expression: member,

@@ -7,6 +7,7 @@ import {
   each,
   inner,
   list,
+  noteRenamed,
   nothing,
   plainString,
   SHARED,
@@ -214,6 +215,7 @@ export const PYTHON: Rules = {
   import_from_statement: (tree, reader) => {
     const [module, ...names] = named(tree).map((one) => reader.text(one));
     for (const name of names.join().match(/\w+/g) ?? []) reader.unit.modules.set(name, module ?? '');
+    noteRenamed(tree, reader);
     return nothing(tree, reader);
   },
   type: nothing,
