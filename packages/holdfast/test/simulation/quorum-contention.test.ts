@@ -122,9 +122,9 @@ describe('beside two new holders that have different bare majorities', () => {
 });
 
 test('waiters that poll during a hand-off do not take slots from each other', async () => {
-  const delays = await inRegions({ down: [2] }, async ({ open }) => {
+  const delays = await inRegions({ down: [2] }, async ({ open, random }) => {
     // Each waiter hears from one node long before the other, and so polls.
-    const [holder, ...waiters] = await times(3, (i) => open((node) => (i === node + 1 ? 20 : 1)));
+    const [holder, ...waiters] = await times(3, (i) => open((node) => (i === node + 1 ? 13 : 1) + random()));
     return times(12, async (round) => {
       const seats = (one = holder) => one?.semaphore(`seats:${round}`, { limit: 3 });
       const lease = await seats()?.acquire({ permits: 3 });
@@ -137,8 +137,24 @@ test('waiters that poll during a hand-off do not take slots from each other', as
       return (await timed(() => served)).ms;
     });
   });
-  // A collision adds at least one round trip.
-  expect(delays.filter((ms) => ms > 300)).toEqual([]);
+  // Each waits 10 ms for the other node's message, and then needs one round trip.
+  expect(delays.filter((ms) => ms > 50)).toEqual([]);
+});
+
+test('a waiter whose polls have time for one attempt each does not insist on a taken slot', async () => {
+  const lease = await inRegions({}, async ({ open, servers }) => {
+    const seats = (await open(() => 50, { commandTimeoutMs: 180 })).semaphore('seats', { limit: 4 });
+    await seats.use(() => {});
+    await sleep(500);
+    for (const server of servers)
+      for (const slot of '0123') server.call('HSET', 'seats', slot, `hf1-other${slot}.x:1 ${2 ** 52}`);
+    const waiting = seats.acquire({ waitMs: 20_000 });
+    await sleep(500);
+    // As with an expiry, no message tells the waiter.
+    for (const server of servers) server.call('HDEL', 'seats', '1', '2', '3');
+    return waiting;
+  });
+  expect(lease.permits).toBe(1);
 });
 
 describe.each([{ down: [] }, { down: [1] }])('with the nodes $down down', ({ down }) => {
