@@ -88,6 +88,11 @@ describe('a semaphore', () => {
     expect(outcomes.map(({ kind }) => kind)).toEqual(kinds);
   });
 
+  test('lets a queued caller poll soon if each node has room in another slot', () => {
+    const replies = [reply({ ...X, free: [1] }, 2), reply({ ...X, free: [0] }, 2), reply(DOWN)];
+    expect(slotsOutcome(replies, { permits: 1, entry } as unknown as SlotsBallot).kind).toBe('split');
+  });
+
   test.each([
     [5, 'held'],
     [6, 'split'],

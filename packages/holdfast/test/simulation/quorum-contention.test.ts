@@ -121,7 +121,7 @@ describe('beside two new holders that have different bare majorities', () => {
   });
 });
 
-test('waiters that poll during a hand-off do not take slots from each other', async () => {
+test('a waiter does not sleep because another has different slots on each node', async () => {
   const delays = await inRegions({ down: [2] }, async ({ open, random }) => {
     // Each waiter hears from one node long before the other, and so polls.
     const [holder, ...waiters] = await times(3, (i) => open((node) => (i === node + 1 ? 13 : 1) + random()));
@@ -137,8 +137,8 @@ test('waiters that poll during a hand-off do not take slots from each other', as
       return (await timed(() => served)).ms;
     });
   });
-  // Each waits 10 ms for the other node's message, and then needs one round trip.
-  expect(delays.filter((ms) => ms > 50)).toEqual([]);
+  // Its next poll would come after a second.
+  expect(delays.filter((ms) => ms > 700)).toEqual([]);
 });
 
 test('a waiter whose polls have time for one attempt each does not insist on a taken slot', async () => {

@@ -9,8 +9,6 @@ import { setBounded } from '../../util/bounded-map.ts';
 interface Proposal {
   stamp: number;
   granted: boolean;
-  /** The slots that a node has last handed to it, until its next attempt. */
-  slots?: readonly number[] | undefined;
 }
 
 /** A bound, since a lease that was lost and never released leaves its entry behind. */
@@ -41,18 +39,6 @@ export class Proposals {
   granted(holderId: string): void {
     const known = this.all.get(holderId);
     if (known !== undefined) known.granted = true;
-  }
-
-  /** A node has handed these slots to the waiter. If no majority agrees, they are still its best guess. */
-  handed(holderId: string, slots: readonly number[] | undefined): void {
-    const known = this.all.get(holderId);
-    if (known !== undefined) known.slots = slots;
-  }
-
-  takeHandedSlots(holderId: string): readonly number[] | undefined {
-    const slots = this.all.get(holderId)?.slots;
-    this.handed(holderId, undefined);
-    return slots;
   }
 
   /** The grant was released or has to be confirmed, so the waiter may propose again. */

@@ -120,7 +120,6 @@ export class QuorumSubscriber implements Subscriber {
   }
 
   private granted({ grants }: Collected, node: number, grant: GrantMessage): string | undefined {
-    this.proposals.handed(grant.holderId, grant.slots);
     const startedAt = this.quorum.stamps.oursAt(node, grant.startedUs);
     if (startedAt === undefined || !this.proposals.counts(grant.holderId, grant.fencingToken))
       return undefined;
