@@ -10,6 +10,7 @@ const VERSION_FILES = {
   'package-lock.json': (version) => [
     `"name": "holdfast",\n  "version": "${version}"`,
     `"name": "holdfast",\n      "version": "${version}"`,
+    `"name": "@holdfast/cli",\n      "version": "${version}"`,
     `"name": "@holdfast/review",\n      "version": "${version}"`,
   ],
   'packages/review/package.json': (version) => [`"version": "${version}"`],

@@ -43,6 +43,9 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
   run('git', 'commit', '--quiet', '--all', '--message', 'Something new');
   run('node', 'scripts/release/release.mjs', '9.8.7', '--no-check');
   expect(run('git', 'describe')).toBe('v9.8.7\n');
+  const { packages } = JSON.parse(readFileSync(join(copy, 'package-lock.json'), 'utf8'));
+  for (const folder of ['', 'packages/cli', 'packages/review'])
+    expect(packages[folder].version).toBe('9.8.7');
   expect(run('git', 'status', '--porcelain')).toBe('');
   expect(readFileSync(changelog, 'utf8')).toBe('# Changelog\n\n## 9.8.7\n\n- Something.\n\n## 1.0.0\n');
   expect(() => run('node', 'scripts/release/release.mjs', '9.8.8', '--no-check')).toThrow(
