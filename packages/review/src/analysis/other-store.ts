@@ -52,8 +52,8 @@ export function storeOf(
     return symbols.unitsLike(scope.unit).some((unit) => clientsIn(unit).has(receiverOf(call)))
       ? 'redis'
       : 'other';
-  // Redis stores strings, but a wrapper may serialise the object.
-  const isObject = command.rest[0]?.value.is === 'object' && !namesIn(call).some(isSerialiser);
+  // Redis stores strings, but a wrapper may serialise the object. Only a literal is surely not serialised yet.
+  const isObject = call.args[1]?.value.is === 'object';
   return isObject && !/store|storage/i.test(receiver.join()) ? 'unconfirmed' : 'redis';
 }
 
@@ -77,9 +77,6 @@ function typeOf({ of }: Call, scope: Scope): string | undefined {
 /** The types of all fields that are named like the receiver, which may be none of them. */
 const namesakeTypes = ({ of }: Call, { unit }: Scope, symbols: SymbolTable): readonly string[] =>
   of?.is === 'member' ? symbols.fieldTypes(of.name, unit) : [];
-
-const isSerialiser = (name: string): boolean =>
-  /^(stringify|dumps|json_encode|serialize|to_json)$/i.test(name);
 
 const isCollection = (type: string): boolean => COLLECTION.test(type.replace(/^\*/, ''));
 
