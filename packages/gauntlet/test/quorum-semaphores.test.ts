@@ -1,6 +1,6 @@
 /** The checks of the scenario `quorum-semaphores`, at their limits. */
 import { describe, expect, it } from 'vitest';
-import { freePermits } from '../src/check/free-permits.ts';
+import { freePermits, freePermitsWhenSaturated } from '../src/check/free-permits.ts';
 import { racesIn, ties } from '../src/check/ties.ts';
 import { event, evidenceFrom, injection, late, lease } from './history.ts';
 
@@ -40,6 +40,26 @@ describe('C6, free permits', () => {
     expect(found(holder, waiter('A', 2, 10, 340), late(20, 100))).toEqual([]);
     expect(found(holder, nodeDown, waiter('A', 2, 100, 450), waiter('B', 2, 900, 1_250))).toEqual([]);
     expect(found(holder, nodeDown, waiter('A', 2, 100, 451), waiter('B', 2, 900, 1_251))).toHaveLength(2);
+  });
+
+  describe('of a saturated semaphore', () => {
+    const found = (...events: Events) => freePermitsWhenSaturated(evidenceFrom(events, 3));
+    // These leases leave room for the waiter.
+    const grants = (...times: number[]) => times.map((at) => held(`G${at}`, 1, at, at + 10));
+
+    it('allows 250 ms between two grants, which a release does not interrupt', () => {
+      expect(found(...grants(100, 350), waiter('A', 2, 10, 600))).toEqual([]);
+      expect(found(...grants(100, 351), waiter('A', 2, 10, 600))).toHaveLength(1);
+      expect(found(...grants(100, 350), waiter('A', 2, 10, 601))).toHaveLength(1);
+    });
+
+    it('allows 2 s in total', () => {
+      const steady = grants(...Array.from({ length: 10 }, (_, i) => 200 * (i + 1)));
+      expect(found(...steady, waiter('A', 2, 10, 2_010))).toEqual([]);
+      expect(found(...steady, waiter('A', 2, 10, 2_011))[0]?.text).toContain(
+        '2001 ms that no fault explains, 200 ms of them without a grant',
+      );
+    });
   });
 });
 

@@ -3,7 +3,7 @@
  * excuses nothing but the moments at which it leaves and returns.
  */
 import type { Evidence } from '../check/evidence.ts';
-import { freePermits } from '../check/free-permits.ts';
+import { freePermits, freePermitsWhenSaturated } from '../check/free-permits.ts';
 import { racesIn, ties } from '../check/ties.ts';
 import { startTestbed } from '../harness/testbed.ts';
 import { runTrial, type TrialPlan } from '../harness/trial.ts';
@@ -76,7 +76,7 @@ const PARTS: readonly Part[] = [
       names: namesOf(1),
       callers: 3,
       mix: { wait: 4, try: 1 },
-      checks: freePermits,
+      checks: freePermitsWhenSaturated,
     },
     seenIn: acquisitions,
   },
