@@ -261,3 +261,26 @@ test('callers of many permits keep most of them in use, and never exceed the lim
   expect(most).toBeLessThanOrEqual(limit);
   expect(used).toBeGreaterThan(0.5);
 });
+
+test('no caller of many permits sleeps while others keep winning, with a node down', {
+  tags: ['extended'],
+}, async () => {
+  const waits = await inRegions({ down: [2] }, async ({ open, random }) => {
+    const replicas = await times(3, () => open(() => 0.5 + 2 * random()));
+    const endsAt = performance.now() + 1_000;
+    return times(9, async (i) => {
+      const memory = replicas[i % 3]?.semaphore('memory', { limit: 100 });
+      const own: number[] = [];
+      while (performance.now() < endsAt) {
+        const permits = 5 * Math.ceil(6 * random());
+        const { value: lease, ms } = await timed(async () => memory?.acquire({ permits }));
+        own.push(ms);
+        await sleep(30 * random());
+        await lease?.release();
+      }
+      return own;
+    });
+  });
+  // Its next poll would come after a second.
+  expect(waits.flat().filter((ms) => ms > 700)).toEqual([]);
+});
