@@ -57,7 +57,7 @@ describe('C6, free permits', () => {
       const steady = grants(...Array.from({ length: 10 }, (_, i) => 200 * (i + 1)));
       expect(found(...steady, waiter('A', 2, 10, 2_010))).toEqual([]);
       expect(found(...steady, waiter('A', 2, 10, 2_011))[0]?.text).toContain(
-        '2001 ms that no fault explains, 200 ms of them without a grant',
+        '2001 ms that no fault explains, and for up to 200 ms between two grants',
       );
     });
   });

@@ -1,7 +1,8 @@
 /**
  * Check C6 for some of a semaphore's permits: its longest waiter spends at most 250 ms in total beside enough
- * free ones. "Enough" is what the largest waiter wants, since a quorum may queue close callers in any order.
- * The check needs short holds, because a holder can keep a vote for a free slot until its release.
+ * free ones, unless the semaphore is saturated. "Enough" is what the largest waiter wants, since a quorum may
+ * queue close callers in any order. The check needs short holds, because a holder can keep a vote for a free
+ * slot until its release.
  */
 import type { Call, Evidence, ObservedLease } from './evidence.ts';
 import { formatCall } from './format-call.ts';
@@ -10,6 +11,7 @@ import { type Interval, length, subtract, union } from './intervals.ts';
 import { excusesOf, FREE_MS } from './liveness.ts';
 import type { Violation } from './violation.ts';
 
+/** Twice the most that was measured on an overloaded machine. Version 1.8.0 takes over 10 s there. */
 const SATURATED_TOTAL_MS = 2_000;
 
 /** How long a call was the longest waiter beside enough free permits, without what faults explain. */
@@ -34,7 +36,8 @@ export function freePermits(evidence: Evidence): Violation[] {
 /**
  * For a semaphore on which many permits change hands per round trip. The nodes then hand out different slots
  * (docs/reference/semaphores.md, "Over a quorum"), and a waiter can lose several votes while others win. So the
- * 250 ms apply between two grants. That still finds a waiter that sleeps, since it holds up those behind it.
+ * 250 ms apply between two grants, and the total is 2 s. That finds a standstill, but not a waiter that sleeps
+ * for one poll while others pass it: see `test/simulation/quorum-contention.test.ts` of the library for that.
  */
 export function freePermitsWhenSaturated(evidence: Evidence): Violation[] {
   return idleTimes(evidence)
@@ -43,7 +46,7 @@ export function freePermitsWhenSaturated(evidence: Evidence): Violation[] {
 }
 
 function violationOf({ wait, totalMs, longestMs }: IdleTime): Violation {
-  const times = `${totalMs.toFixed(0)} ms that no fault explains, ${longestMs.toFixed(0)} ms of them without a grant`;
+  const times = `${totalMs.toFixed(0)} ms that no fault explains, and for up to ${longestMs.toFixed(0)} ms between two grants`;
   return {
     check: 'C6',
     text: `${wait.name}: enough permits were free for the first waiter for ${times}${formatCall(wait)}`,
