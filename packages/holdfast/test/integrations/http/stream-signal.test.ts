@@ -43,7 +43,11 @@ describe('a request that was started with the signal of useForStream', () => {
     return () => provider.close().closeAllConnections();
   });
 
-  const body = async (signal: AbortSignal) => (await fetch(url, { signal })).body as ReadableStream;
+  async function body(signal: AbortSignal): Promise<ReadableStream> {
+    const response = await fetch(url, { signal });
+    // `fetch` cancels an unread body when its response is garbage collected.
+    return Object.assign(response.body as ReadableStream, { response });
+  }
   // The request has no listener for `error`.
   const incoming = (signal: AbortSignal) => new Promise<IncomingMessage>((got) => get(url, { signal }, got));
   const sources: Record<string, (signal: AbortSignal) => Promise<AsyncIterable<unknown>>> = {

@@ -11,7 +11,11 @@ const VALUE = { awaits: true, whole: true };
 
 export function waysToAnswer(ask, load) {
   const text = async (signal) => (await ask(signal)).text();
-  const web = async (signal) => (await ask(signal)).body;
+  async function web(signal) {
+    const response = await ask(signal);
+    // `fetch` cancels an unread body when its response is garbage collected.
+    return Object.assign(response.body, { response });
+  }
   const node = async (signal) => Readable.fromWeb(await web(signal));
   // A lost lease fails the source while it is still out of Holdfast's sight.
   const chain = async (signal) => (await node(signal)).on('error', () => {}).pipe(new PassThrough());
