@@ -82,9 +82,14 @@ export class CompleteStore extends RedisStore {
     return new RedisSlots(this.runner, semaphoreKeys(name, this.rules), this.channelOf, kind);
   }
 
-  /** Reads the server's `run_id`, if the user may, and its clock. */
+  /** Reads the server's `run_id`, if the user may, and its clock. Also probes the shared fence. */
   async identify(limits: CallLimits): Promise<Identity> {
-    const { info, serverUs } = await this.serverInfo('server', limits);
+    // A probe is not retried, since its backoff could delay the first vote.
+    const once = { deadlineAt: limits.deadlineAt, isCancelled: () => true };
+    const { info, serverUs } = await this.sharedFence.probeAround(
+      () => this.serverInfo('server', limits),
+      (key) => this.serverInfo('server', once, key),
+    );
     return { runId: /^run_id:(\S+)/m.exec(info)?.[1], serverUs };
   }
 

@@ -1,6 +1,9 @@
 /** Over a quorum, a name leaves a key only for minutes, except where scripts may not touch the shared fence. */
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { eventually, startProxy } from '../../../testkit/src/index.ts';
+import { Holdfast } from '../../src/index.ts';
+import { PATIENT } from '../suites/timeouts.ts';
 import { fenceKey, freshName, Nodes, openQuorum, type Peer } from './support/nodes.ts';
 
 const SHARED = 'holdfast:fences';
@@ -22,6 +25,31 @@ const hoursLeft = async (key: string) =>
 async function asUser(...rules: string[]): Promise<Peer> {
   await nodes.each('ACL', 'SETUSER', 'app', 'reset', 'on', '>secret', ...rules);
   return openQuorum(nodes.servers, { client: { username: 'app', password: 'secret' } });
+}
+
+async function nodesThatCheckSlots(): Promise<Nodes> {
+  const sharded = await Nodes.start(3, { lines: ['cluster-enabled yes'] });
+  await sharded.each('CLUSTER', 'ADDSLOTS', ...Array.from({ length: 16_384 }, (_, slot) => String(slot)));
+  await eventually(async () =>
+    (await sharded.each('CLUSTER', 'INFO')).every((info) => /state:ok/.test(String(info))),
+  );
+  return sharded;
+}
+
+/** The most requests that name the lock which a new instance sends to one node for its first acquire. */
+async function requestsOfFirstAcquire({ ports }: Nodes, options: object = {}): Promise<number> {
+  const clients = ports.map((port) => new Redis({ host: '127.0.0.1', port, ...options }));
+  await Promise.all(clients.map((client) => client.ping()));
+  const spies = clients.map((client) => vi.spyOn(client, 'sendCommand'));
+  const holdfast = new Holdfast(clients, PATIENT);
+  onTestFinished(async () => {
+    await holdfast.close();
+    for (const client of clients) client.disconnect();
+  });
+  const name = freshName();
+  await using _ = await holdfast.lock(name).acquire();
+  const counts = spies.map(({ mock }) => mock.calls.filter(([{ args }]) => args.includes(name)).length);
+  return Math.max(...counts);
 }
 
 /** Ways to use a name, each of which resolves with its last token. */
@@ -123,13 +151,20 @@ it('a forbidden name does not make a process give up the shared fence', async ()
 });
 
 it('nodes that check slots grant locks, and keep the own fence for two days', async () => {
-  await using sharded = await Nodes.start(3, { lines: ['cluster-enabled yes'] });
-  await sharded.each('CLUSTER', 'ADDSLOTS', ...Array.from({ length: 16_384 }, (_, slot) => String(slot)));
-  await eventually(async () =>
-    (await sharded.each('CLUSTER', 'INFO')).every((info) => /state:ok/.test(String(info))),
-  );
+  await using sharded = await nodesThatCheckSlots();
   await using peer = await sharded.open();
   const name = freshName();
   await peer.holdfast.lock(name).use(() => peer.drain());
   for (const ms of await sharded.each('PTTL', fenceKey(name))) expect(ms).toBeGreaterThan(47 * HOUR_MS);
+});
+
+it('with narrow key patterns, the first acquire needs only one vote', async () => {
+  await nodes.each('ACL', 'SETUSER', 'app', 'reset', 'on', '>secret', ...NARROW);
+  await nodes.each('SCRIPT', 'FLUSH');
+  expect(await requestsOfFirstAcquire(nodes, { username: 'app', password: 'secret' })).toBe(1);
+});
+
+it('on nodes that check slots, the first acquire needs only one vote', async () => {
+  await using sharded = await nodesThatCheckSlots();
+  expect(await requestsOfFirstAcquire(sharded)).toBe(1);
 });

@@ -6,7 +6,7 @@ import { type FenceShare, SharedFence } from '../../src/store/redis/shared-fence
 const CALL = { limits: { deadlineAt: Infinity } };
 
 /** A node that answers with these errors, and then succeeds. `sent` says which requests named the key. */
-function nodeThatFails(...errors: string[]) {
+function nodeThatFails(...errors: (string | undefined)[]) {
   const sent: boolean[] = [];
   const send = async (share?: FenceShare) => {
     sent.push(share !== undefined);
@@ -57,4 +57,20 @@ test('a release names the key only after another script has run with it', async 
   await fence.run('7', CALL, send);
   await fence.release('7', CALL, send);
   expect(sent).toEqual([false, true, true]);
+});
+
+test.each([
+  ['both are refused', ['ERR not here', undefined, 'ERR not here'], false],
+  ['neither is refused', [], true],
+  ['an error passes', ['ERR not here'], true],
+  ['an error begins', [undefined, undefined, 'ERR not here'], true],
+  ['the script is refused without the key too', ['NOPERM no', 'NOPERM no', 'NOPERM no'], true],
+  ['the node is loading', ['LOADING', undefined, 'LOADING'], true],
+])('two probes around the first script, if %s', async (_, errors, namesKey) => {
+  const { fence, send, sent } = nodeThatFails(...errors);
+  const done = fence.probeAround(send, (key) => send({ key, group: '7' }));
+  expect(sent).toEqual([true, false, true]);
+  await done.catch(() => {});
+  await fence.run('7', CALL, send);
+  expect(sent.slice(3)).toEqual([namesKey]);
 });

@@ -1,5 +1,5 @@
 -- Reads the server's clock and settings. The caller passes one key, only for routing: a proxy such as
--- twemproxy closes the connection on a command without a key.
+-- twemproxy closes the connection on a command without a key. A probe adds the key that it asks about.
 -- ARGV[1] section  the section of INFO to read
 -- Returns {seconds, microseconds, INFO, CLUSTER INFO}; the last two are '' if the server refuses them
 -- Bundle: lock. Sent: by SHA.

@@ -34,6 +34,20 @@ export class SharedFence {
   constructor(private key: string | undefined) {}
 
   /**
+   * Runs the node's first script, and finds out in the same round trip whether the key is refused, so that the
+   * first vote does not have to. The script is sent between two probes, since a proxy's error may just pass.
+   * @param probe runs the same script once, with this further key
+   */
+  async probeAround<T>(first: () => Promise<T>, probe: (key: string) => Promise<unknown>): Promise<T> {
+    const { key } = this;
+    if (key === undefined) return first();
+    const isRefused = () => probe(key).then(() => false, isRefusal);
+    const [before, reply, after] = await Promise.all([isRefused(), first(), isRefused()]);
+    if (before && after) this.key = undefined;
+    return reply;
+  }
+
+  /**
    * Runs a script with the key. If the node refuses that, this and all later scripts do without.
    * @param probe runs a read-only script with the same keys. It takes the place of further requests for an
    *   attempt that is over, which would arrive after its release.
