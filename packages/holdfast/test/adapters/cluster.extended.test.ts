@@ -219,9 +219,11 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     if (!replica) throw new Error('no replica');
     await cluster.failover(replica);
     await eventually(async () => (await cluster.nodeForSlot(slot)) === replica);
-    // Possibly on the replica, which also receives every message.
     await eventually(() => log.resubscribed > told);
-
+    // Possibly on the old master. It receives every message too, once the new one has heard of its new role.
+    await eventually(async () =>
+      String(await replica.server.command('CLUSTER', 'REPLICAS', replica.id)).includes(from.id),
+    );
     await expectEachOnce('failed over');
 
     await cluster.settled();
