@@ -71,6 +71,16 @@ describe('a vote', () => {
     expect([await slot(0), await slot(1)]).toEqual([null, `${A}:101 ${END}`]);
   });
 
+  test('accepts no slot beside those of a hand-off that has overtaken it', async () => {
+    await vote(A, 100, '0');
+    await vote(B, 101, '0', { waits: true });
+    await release(`${A}:100`, 103);
+    expect(await vote(B, 102, '1', { waits: true })).toBe('');
+    expect([await slot(0), await slot(1)]).toEqual([expect.stringContaining(`${B}:103 `), null]);
+    expect(await vote(B, 105, '1', { waits: true })).toBe('1');
+    expect([await slot(0), await slot(1)]).toEqual([null, `${B}:105 ${END}`]);
+  });
+
   test.each([
     { version: 4, limit: '2 100', high: '2' },
     { version: 5, limit: '2 100', high: '2' },
