@@ -84,11 +84,11 @@ export class CompleteStore extends RedisStore {
 
   /** Reads the server's `run_id`, if the user may, and its clock. Also probes the shared fence. */
   async identify(limits: CallLimits): Promise<Identity> {
-    // A probe is not retried, since its backoff could delay the first vote.
+    // Probes are repeated only together with the script. A backoff of their own could delay the first vote.
     const once = { deadlineAt: limits.deadlineAt, isCancelled: () => true };
     const { info, serverUs } = await this.sharedFence.probeAround(
-      () => this.serverInfo('server', limits),
-      (key) => this.serverInfo('server', once, key),
+      (beforeRetry) => this.serverInfo('server', { limits, beforeRetry }),
+      (key) => this.serverInfo('server', { limits: once }, key),
     );
     return { runId: /^run_id:(\S+)/m.exec(info)?.[1], serverUs };
   }

@@ -39,7 +39,6 @@ async function nodesThatCheckSlots(): Promise<Nodes> {
 /** The most requests that name the lock which a new instance sends to one node for its first acquire. */
 async function requestsOfFirstAcquire({ ports }: Nodes, options: object = {}): Promise<number> {
   const clients = ports.map((port) => new Redis({ host: '127.0.0.1', port, ...options }));
-  await Promise.all(clients.map((client) => client.ping()));
   const spies = clients.map((client) => vi.spyOn(client, 'sendCommand'));
   const holdfast = new Holdfast(clients, PATIENT);
   onTestFinished(async () => {
@@ -158,11 +157,19 @@ it('nodes that check slots grant locks, and keep the own fence for two days', as
   for (const ms of await sharded.each('PTTL', fenceKey(name))) expect(ms).toBeGreaterThan(47 * HOUR_MS);
 });
 
-it('with narrow key patterns, the first acquire needs only one vote', async () => {
-  await nodes.each('ACL', 'SETUSER', 'app', 'reset', 'on', '>secret', ...NARROW);
-  await nodes.each('SCRIPT', 'FLUSH');
-  expect(await requestsOfFirstAcquire(nodes, { username: 'app', password: 'secret' })).toBe(1);
-});
+it.each([
+  ['queue commands while they connect', true],
+  ['reject commands while they connect', false],
+])(
+  'with narrow key patterns, the first acquire needs only one vote if the clients %s',
+  async (_, enableOfflineQueue) => {
+    await nodes.each('ACL', 'SETUSER', 'app', 'reset', 'on', '>secret', ...NARROW);
+    await nodes.each('SCRIPT', 'FLUSH');
+    expect(
+      await requestsOfFirstAcquire(nodes, { username: 'app', password: 'secret', enableOfflineQueue }),
+    ).toBe(1);
+  },
+);
 
 it('on nodes that check slots, the first acquire needs only one vote', async () => {
   await using sharded = await nodesThatCheckSlots();

@@ -68,9 +68,8 @@ test.each([
   ['the node is loading', ['LOADING', undefined, 'LOADING'], true],
 ])('two probes around the first script, if %s', async (_, errors, namesKey) => {
   const { fence, send, sent } = nodeThatFails(...errors);
-  const done = fence.probeAround(send, (key) => send({ key, group: '7' }));
-  expect(sent).toEqual([true, false, true]);
-  await done.catch(() => {});
+  const probe = (key: string) => send({ key, group: '7' });
+  await fence.probeAround(() => send(), probe).catch(() => {});
   await fence.run('7', CALL, send);
-  expect(sent.slice(3)).toEqual([namesKey]);
+  expect(sent).toEqual([true, false, true, namesKey]);
 });

@@ -18,6 +18,8 @@ export interface Call {
   /** For scripts that grant leases: parses a late reply, which goes to `lateGrant` if it is a grant. */
   readonly parse?: (raw: unknown) => AcquireReply | undefined;
   readonly lateGrant?: OnLateGrant;
+  /** Is called just before each further attempt is sent, in the same turn. */
+  readonly beforeRetry?: (() => void) | undefined;
 }
 
 /** A call whose first attempt has failed. */

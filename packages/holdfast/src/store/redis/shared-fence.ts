@@ -35,15 +35,23 @@ export class SharedFence {
 
   /**
    * Runs the node's first script, and finds out in the same round trip whether the key is refused, so that the
-   * first vote does not have to. The script is sent between two probes, since a proxy's error may just pass.
+   * first vote does not have to. Each attempt is sent between two probes, since a proxy's error may just pass.
    * @param probe runs the same script once, with this further key
    */
-  async probeAround<T>(first: () => Promise<T>, probe: (key: string) => Promise<unknown>): Promise<T> {
+  async probeAround<T>(
+    first: (beforeRetry?: () => void) => Promise<T>,
+    probe: (key: string) => Promise<unknown>,
+  ): Promise<T> {
     const { key } = this;
     if (key === undefined) return first();
     const isRefused = () => probe(key).then(() => false, isRefusal);
-    const [before, reply, after] = await Promise.all([isRefused(), first(), isRefused()]);
-    if (before && after) this.key = undefined;
+    // One probe now, and one after the attempt, which is sent in this turn.
+    const probeTwice = () => Promise.all([isRefused(), Promise.resolve().then(isRefused)]);
+    let refusals = probeTwice();
+    const reply = await first(() => {
+      refusals = probeTwice();
+    });
+    if ((await refusals).every(Boolean)) this.key = undefined;
     return reply;
   }
 
