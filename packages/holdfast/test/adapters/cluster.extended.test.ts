@@ -227,6 +227,12 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     await expectEachOnce('failed over');
 
     await cluster.settled();
+    // The crash has to interrupt a subscription, so one of them must be on the new master.
+    while (!(await subscribedAtOwner('wake:{a}'))) {
+      const before = log.resubscribed;
+      subscriber.reconnect?.('wake:{a}');
+      await eventually(() => log.resubscribed > before);
+    }
     const toldBefore = log.resubscribed;
     const dropsBefore = one.client.drops;
     await replica.server.kill9();
