@@ -26,7 +26,17 @@ const VERSIONS = [
   { version: '1.1.0', commit: RELEASES['1.1.0'], programs: ['core', 'any-client', 'any-client-entries'] },
   { version: '1.2.0', commit: RELEASES['1.2.0'], programs: ['core', 'typed-client'] },
   ...(
-    ['1.3.0', '1.4.0', '1.5.0', '1.6.0', '1.6.0+257afb19', '1.7.0', '1.7.0+3f2c473a', '1.8.0'] as const
+    [
+      '1.3.0',
+      '1.4.0',
+      '1.5.0',
+      '1.6.0',
+      '1.6.0+257afb19',
+      '1.7.0',
+      '1.7.0+3f2c473a',
+      '1.8.0',
+      '1.9.0',
+    ] as const
   ).map((version) => ({
     version,
     commit: RELEASES[version],
