@@ -4,6 +4,7 @@
  */
 import { beforeAll, expect, test, vi } from 'vitest';
 import type { Holdfast } from '../../src/index.ts';
+import { generatorFor } from './seeded.ts';
 import { type Call, type Caller, type Patience, pause, Spike } from './spike.ts';
 import type { Library } from './world.ts';
 
@@ -29,10 +30,14 @@ beforeAll(async () => {
   }
 });
 
-/** `Math.random` is seeded while a scenario plays. */
-const oneOf = <T>(...values: T[]): T => values[Math.floor(Math.random() * values.length)] as T;
+type OneOf = <T>(...values: T[]) => T;
 
-function anyRequest(seed: number, holdfast: Holdfast, patience: Patience) {
+const picker =
+  (random: () => number): OneOf =>
+  <T>(...values: T[]) =>
+    values[Math.floor(random() * values.length)] as T;
+
+function anyRequest(seed: number, oneOf: OneOf, holdfast: Holdfast, patience: Patience) {
   if (seed % 3 === 0) return holdfast.lock('name').acquire(patience);
   if (seed % 3 === 1) return holdfast.readWrite('name')[oneOf('read', 'write')].acquire(patience);
   return holdfast.semaphore('name', { limit: 3 }).acquire({ ...patience, permits: oneOf(1, 1, 2, 3) });
@@ -43,11 +48,12 @@ for (const seed of SEEDS)
     tags: seed <= 3 ? [] : ['nightly'],
     meta: { warnings: ['HOLDFAST_STILL_TRYING'] },
   }, () => {
+    const oneOfJobs = picker(generatorFor('jobs', seed));
     /** Tokens increase with each grant, so they show the order in which the server has served. */
     const callWith =
       (granted: (token: number) => void): Call =>
       async (holdfast, work, patience) => {
-        await using lease = await anyRequest(seed, holdfast, patience);
+        await using lease = await anyRequest(seed, oneOfJobs, holdfast, patience);
         granted(lease.fencingToken);
         await work();
       };
@@ -56,8 +62,9 @@ for (const seed of SEEDS)
       type Process = Caller['process'];
       const [, stalling, closing, silent] = spike.processes as [Process, Process, Process, Process];
       const { time } = spike;
+      const oneOf = picker(spike.random);
       const batch: AbortController[] = [];
-      const sometime = (run: () => unknown) => pause(2_000 + Math.random() * 3_000).then(run);
+      const sometime = (run: () => unknown) => pause(2_000 + spike.random() * 3_000).then(run);
       const faults = [
         sometime(() => batch.map((one) => one.abort())),
         sometime(() => time.as(closing, () => closing.holdfast.close())),
@@ -74,8 +81,8 @@ for (const seed of SEEDS)
       for (let arrival = 0; arrival < CALLERS; arrival++) {
         const process = oneOf(...spike.processes);
         let signal = anySignal();
-        if (Math.random() < 0.3) signal = batch[batch.push(new AbortController()) - 1]?.signal;
-        else if (Math.random() < 0.1) signal = spike.abortsAfter(Math.random() * 5_000).signal;
+        if (spike.random() < 0.3) signal = batch[batch.push(new AbortController()) - 1]?.signal;
+        else if (spike.random() < 0.1) signal = spike.abortsAfter(spike.random() * 5_000).signal;
         const place: (typeof fifo)[number] = { arrival };
         if (process !== silent) fifo.push(place);
         const call = callWith((token) => Object.assign(place, { token }));
@@ -130,7 +137,7 @@ for (const seed of SEEDS) {
         // How far the work that has arrived is ahead of the time that has passed.
         let [workUntil, peakExcessMs] = [spike.time.now, 0];
         const callers = await spike.openLoop(800 / meanMs, 2.5 * waitMs, () => {
-          const holdMs = meanMs * (0.25 + 1.5 * Math.random());
+          const holdMs = meanMs * (0.25 + 1.5 * spike.random());
           workUntil += holdMs + 2 * ROUND_TRIP_MS;
           peakExcessMs = Math.max(peakExcessMs, workUntil - spike.time.now);
           if (freeAt > spike.time.now + waitMs) timeoutsOfFifo++;
@@ -149,6 +156,7 @@ for (const seed of SEEDS) {
   test(`callers that cancel one after the other do not reorder their batch (seed ${seed})`, tier, () =>
     Spike.play(seed, libraries, setupOf(seed), async (spike) => {
       const calls: Promise<Caller>[] = [];
+      const oneOf = picker(spike.random);
       const [holdMs, firstTurn, everyMs] = [400, oneOf(3, 6, 9), oneOf(5, 20, 100)];
       for (let i = 0; i < 30; i++) {
         const abortsAfterMs = i >= 20 && i < 26 ? (firstTurn + i - 19.5) * holdMs : 100_000;

@@ -1,6 +1,8 @@
 /** Instances that share one memory server, in simulated time. Much cheaper than `distant.ts`, but no Lua. */
 import { Holdfast, MemoryServer } from '../../src/index.ts';
+import { seed } from '../behaviour/support/seed.ts';
 import { inSimulatedTime } from '../model/time.ts';
+import { withSeededLibrary } from './seeded.ts';
 
 export interface Link {
   /** While it is true, every command of the instance fails. */
@@ -11,7 +13,7 @@ export type OpenInMemory = (options?: Parameters<typeof Holdfast.inMemory>[0], l
 
 /** Runs `scenario`, and closes its instances. Time is `performance.now()`. */
 export function inMemory(scenario: (open: OpenInMemory) => Promise<void>): Promise<void> {
-  return inSimulatedTime(async () => {
+  const run = async () => {
     const server = new MemoryServer();
     const instances: Holdfast[] = [];
     try {
@@ -24,7 +26,8 @@ export function inMemory(scenario: (open: OpenInMemory) => Promise<void>): Promi
     } finally {
       await Promise.all(instances.map((one) => one.close()));
     }
-  });
+  };
+  return withSeededLibrary(seed, () => inSimulatedTime(run));
 }
 
 function behind(link: Link, server: MemoryServer): MemoryServer {

@@ -1,37 +1,26 @@
 /** Holds that last hours, in virtual time. */
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../testkit/src/random.ts';
 import { Holdfast } from '../../src/index.ts';
+import { seed } from '../behaviour/support/seed.ts';
 import { Connection } from './connection.ts';
+import { play } from './seeded.ts';
 import { ModelServer } from './server/model-server.ts';
-import { VirtualTime } from './virtual-time.ts';
 
 const HOUR_MS = 3_600_000;
 
-test('inspect() shows host, pid and label of a holder after hours', async () => {
-  const time = new VirtualTime();
-  const uninstall = time.install();
-  try {
-    const owner = { pausedUntil: 0, isDead: false };
+test('inspect() shows host, pid and label of a holder after hours', () =>
+  play(seed, async ({ time, networkRandom }, owner) => {
     const server = new ModelServer(() => 1_797_000_000_000 + time.now);
-    const connection = new Connection({ time, server, random: seededRandom(1), log: () => {} }, owner, true);
+    const connection = new Connection({ time, server, random: networkRandom, log: () => {} }, owner, true);
     const shown: object[] = [];
-    let isOver = false;
-    void time.as(owner, async () => {
-      await using holdfast = new Holdfast(connection, { label: 'night job' });
-      await holdfast.lock('report', { ttlMs: 600_000 }).use(async () => {
-        for (let hour = 0; hour < 5; hour++) {
-          await new Promise((resolve) => setTimeout(resolve, HOUR_MS));
-          shown.push(await holdfast.inspect('report'));
-        }
-      });
-      isOver = true;
+    await using holdfast = new Holdfast(connection, { label: 'night job' });
+    await holdfast.lock('report', { ttlMs: 600_000 }).use(async () => {
+      for (let hour = 0; hour < 5; hour++) {
+        await new Promise((resolve) => setTimeout(resolve, HOUR_MS));
+        shown.push(await holdfast.inspect('report'));
+      }
     });
-    await time.run(() => isOver);
     expect(shown.length).toBe(5);
     for (const one of shown)
       expect(one).toMatchObject({ state: 'held', holder: { pid: process.pid, label: 'night job' } });
-  } finally {
-    uninstall();
-  }
-});
+  }));

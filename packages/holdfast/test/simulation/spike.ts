@@ -1,9 +1,10 @@
 /** Processes that offer one name more callers than it can serve, over a link with a steady delay. */
 import type { Holdfast } from '../../src/index.ts';
 import { Connection } from './connection.ts';
+import { play } from './seeded.ts';
 import { ModelServer } from './server/model-server.ts';
 import type { Owner, VirtualTime } from './virtual-time.ts';
-import { EPOCH_MS, type Library, seeded } from './world.ts';
+import { EPOCH_MS, type Library } from './world.ts';
 
 export type Patience = { readonly waitMs: number; readonly signal?: AbortSignal };
 export type Call = (holdfast: Holdfast, work: () => Promise<void>, patience: Patience) => Promise<unknown>;
@@ -53,7 +54,8 @@ export class Spike {
 
   private constructor(
     readonly time: VirtualTime,
-    private readonly random: () => number,
+    readonly random: () => number,
+    private readonly networkRandom: () => number,
     libraries: readonly Library[],
     private readonly setup: Setup,
   ) {
@@ -61,8 +63,8 @@ export class Spike {
       { length: setup.servers ?? 1 },
       () => new ModelServer(() => EPOCH_MS + time.now),
     );
-    const jitterMs = () => (setup.jitterMs && random() < 0.02 ? setup.jitterMs * random() : 0);
-    const delayMs = () => (setup.roundTripMs / 2) * (0.9 + 0.2 * random()) + jitterMs();
+    const jitterMs = () => (setup.jitterMs && networkRandom() < 0.02 ? setup.jitterMs * networkRandom() : 0);
+    const delayMs = () => (setup.roundTripMs / 2) * (0.9 + 0.2 * networkRandom()) + jitterMs();
     let busyUntil = 0;
     const serve = (run: () => void) => {
       if (setup.commandMs === undefined) return run();
@@ -72,7 +74,8 @@ export class Spike {
     this.processes = libraries.map(({ Holdfast }) => {
       const owner = { pausedUntil: 0, isDead: false };
       const clients = this.servers.map(
-        (server) => new Connection({ time, server, random, delayMs, serve, log: () => {} }, owner, true),
+        (server) =>
+          new Connection({ time, server, random: networkRandom, delayMs, serve, log: () => {} }, owner, true),
       );
       const client = clients.length === 1 ? clients[0] : clients;
       return Object.assign(owner, {
@@ -89,23 +92,17 @@ export class Spike {
     setup: Setup,
     scenario: (spike: Spike) => Promise<T>,
   ): Promise<T> {
-    return seeded(seed, async (time, random) => {
-      const spike = new Spike(time, random, libraries, setup);
+    return play(seed, async ({ time, random, networkRandom }) => {
+      const spike = new Spike(time, random, networkRandom, libraries, setup);
       let isOver = false;
-      const result = time.as({ pausedUntil: 0, isDead: false }, async () => {
-        try {
-          await spike.closedLoop(300);
-          for (const one of spike.processes) spike.stall(one, () => isOver);
-          return await scenario(spike);
-        } finally {
-          await Promise.all(spike.processes.map((one) => time.as(one, () => one.holdfast.close())));
-          isOver = true;
-        }
-      });
-      result.catch(() => {});
-      await time.run(() => isOver);
-      await time.run(() => false);
-      return result;
+      try {
+        await spike.closedLoop(300);
+        for (const one of spike.processes) spike.stall(one, () => isOver);
+        return await scenario(spike);
+      } finally {
+        await Promise.all(spike.processes.map((one) => time.as(one, () => one.holdfast.close())));
+        isOver = true;
+      }
     });
   }
 
@@ -190,10 +187,10 @@ export class Spike {
   }
 
   private stall(process: Process, isOver: () => boolean): void {
-    const { time, random, setup } = this;
+    const { time, networkRandom, setup } = this;
     if (setup.stallMs === undefined || isOver()) return;
-    process.pausedUntil = time.now + random() * setup.stallMs;
-    const nextAt = process.pausedUntil + random() * setup.stallMs;
+    process.pausedUntil = time.now + networkRandom() * setup.stallMs;
+    const nextAt = process.pausedUntil + networkRandom() * setup.stallMs;
     time.at(nextAt, 'check', undefined, () => this.stall(process, isOver));
   }
 
