@@ -11,7 +11,7 @@ export interface Network {
   /** The one-way delay of each packet. By default it is short, with rare long ones. */
   readonly delayMs?: () => number;
   /** Runs a command when the server has time for it. By default, commands take no time. */
-  readonly serve?: (run: () => void) => void;
+  readonly serve?: (run: () => void, command: Command) => void;
   /** For debugging a single run. */
   readonly log: (text: () => string) => void;
 }
@@ -150,7 +150,7 @@ export class Connection implements Client {
         this.settle(sent, () => ('error' in answer ? sent.reject(answer.error) : sent.resolve(answer.reply))),
       );
     };
-    this.line.toServer(() => serve(run));
+    this.line.toServer(() => serve(run, sent.command));
   }
 
   private answer(name: string, args: string[]): { reply: Reply } | { error: unknown } {

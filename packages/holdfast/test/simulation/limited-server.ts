@@ -1,0 +1,62 @@
+/**
+ * A model server that needs time for each call, and can stall. Busy connections get equal shares, since Redis
+ * reads the same number of bytes from each in turn.
+ */
+import type { Command } from '../../src/index.ts';
+import { ModelServer } from './server/model-server.ts';
+import type { VirtualTime } from './virtual-time.ts';
+import { EPOCH_MS } from './world.ts';
+
+export const isPing = ({ head }: Command): boolean => head?.[0] === 'return 1';
+
+/** In calls. A batch begins with a plan of three characters for each call, which counts their keys. */
+function costOf(command: Command): number {
+  if (isPing(command)) return 0.1;
+  const calls = command.tail?.[0]?.match(/.../g) ?? [];
+  const keys = calls.reduce((sum, call) => sum + call.charCodeAt(1) - 48, 0);
+  return calls.length > 1 && keys === command.keys.length ? calls.length : 1;
+}
+
+export class LimitedServer {
+  readonly model: ModelServer;
+  msPerCall = 0;
+  calls = 0;
+  private stalledUntil = 0;
+  private isBusy = false;
+  /** Start-time fair queueing: a command's turn is the cost of those before it on its connection. */
+  private readonly queue: { run(): void; cost: number; turn: number }[] = [];
+  private turn = 0;
+
+  constructor(private readonly time: VirtualTime) {
+    this.model = new ModelServer(() => EPOCH_MS + time.now);
+  }
+
+  stall(ms: number): void {
+    this.stalledUntil = this.time.now + ms;
+  }
+
+  /** Returns the `serve` of one connection. */
+  accept(): (run: () => void, command: Command) => void {
+    let endsAt = 0;
+    return (run, command) => {
+      const cost = costOf(command);
+      const turn = Math.max(endsAt, this.turn);
+      endsAt = turn + cost;
+      this.queue.splice(this.queue.findLastIndex((one) => one.turn <= turn) + 1, 0, { run, cost, turn });
+      if (!this.isBusy) this.serveNext();
+    };
+  }
+
+  private serveNext(): void {
+    const next = this.queue.shift();
+    this.isBusy = next !== undefined;
+    if (next === undefined) return;
+    this.turn = next.turn;
+    const doneAt = Math.max(this.time.now, this.stalledUntil) + next.cost * this.msPerCall;
+    this.time.at(doneAt, 'arrival', undefined, () => {
+      this.calls += next.cost;
+      next.run();
+      this.serveNext();
+    });
+  }
+}
