@@ -4,6 +4,7 @@ import type { Session } from '../session/session.ts';
 import { sharedByCalls } from '../util/runtime.ts';
 import { Backlogs } from './backlog.ts';
 import { Cohorts } from './cohort/cohorts.ts';
+import { Gates } from './flow/gates.ts';
 import { Waiters } from './waiters.ts';
 
 /** The parts through which one call works for others. */
@@ -15,6 +16,7 @@ interface SharedParts {
 
 export class Context {
   readonly heartbeat: Heartbeat;
+  readonly gates: Gates;
   /** Always the same parts if calls share work. Otherwise new ones each time, so keep the result. */
   readonly partsForCall: () => SharedParts;
 
@@ -27,6 +29,7 @@ export class Context {
       const cohorts = new Cohorts(session, waiters);
       return { waiters, backlogs: new Backlogs(session.clock), cohorts };
     });
+    this.gates = new Gates(session);
     this.heartbeat = new Heartbeat(session, label);
   }
 }

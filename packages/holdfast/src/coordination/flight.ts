@@ -93,6 +93,8 @@ export class Flight implements RunHost {
   join(caller: Caller): void {
     caller.flight = this;
     this.callers.add(caller);
+    const deadlineAt = caller.startedAt + (caller.settings.waitMs || this.session.commandTimeoutMs);
+    this.waiting.deadlineAt = Math.max(this.waiting.deadlineAt, deadlineAt);
     if (this.state === 'new') void caller.scope.runInAsyncScope(() => this.start(caller));
     else if (this.state !== 'requesting') this.waitForRun(caller);
   }

@@ -24,6 +24,8 @@ const RETRY_MS = 10;
 export class ResultOrLease {
   /** The current acquire. */
   request: Request | undefined;
+  /** When the last of its callers is due to give up. */
+  deadlineAt = -Infinity;
   private readonly abort = new AbortController();
 
   /** @param queued called whenever the server says that somebody else holds the lock */
@@ -44,7 +46,7 @@ export class ResultOrLease {
     const toHold = (grant: Granted) => new Hold(context.session, lock, grant, settings);
     try {
       while (view.outcome === undefined) {
-        this.request = prepare(context, lock, settings, options, { mode: 'wait', unwatched: true, hooks });
+        this.request = prepare(context, lock, settings, options, { mode: 'wait', flight: this, hooks });
         const hold = await acquire(context, this.request, toHold, noLease, this.obtain);
         if (hold !== undefined && (await this.keep(hold))) return new Lease(hold);
       }

@@ -34,16 +34,20 @@ export class Cohorts {
   }
 
   acquire(request: Request): Promise<CohortGrant | undefined> {
-    const { target, settings, details } = request;
-    const needsOwnValue = details.identity !== undefined || details.ownLease === true;
-    if (canPass(request) && settings.renew && !needsOwnValue) return this.queueOf(request).join(request);
+    const { target } = request;
+    if (canPass(request) && canShare(request)) return this.queueOf(request).join(request);
     if (canPass(request) && !target.shared) return this.successors.acquire(request);
-    if (target.kind !== 'read-write lock' && !(target.shared && needsOwnValue))
+    if (target.kind !== 'read-write lock' && !(target.shared && needsOwnValue(request)))
       this.session.warnIgnored(
         target,
         'localTurns has no effect with minHoldMs or cooldownMs, or on a semaphore with renew: false',
       );
     return waiterFor(this.session, request, this.waiters).start();
+  }
+
+  /** Whether the request would only join other callers of this process, and send nothing. */
+  hasQueueFor(request: Request): boolean {
+    return request.queues && canPass(request) && canShare(request) && this.queues.has(queueId(request));
   }
 
   /** The callers that wait in this process without a place in the server's queue. */
@@ -76,16 +80,27 @@ export class Cohorts {
     return [...this.queues.values()].filter(({ target }) => target.kind === kind && target.name === name);
   }
 
-  /** Only callers that want the same lease can share one. The others meet in the server's queue. */
   private queueOf(request: Request<Passable>): CohortQueue {
-    const { target, ttlMs, details } = request;
-    const id = `${target.permits} ${details.slots} ${ttlMs} ${target.key}`;
+    const id = queueId(request);
     const known = this.queues.get(id);
     if (known !== undefined) return known;
     const queue = new CohortQueue(this.session, this.waiters, request, () => this.queues.delete(id));
     this.queues.set(id, queue);
     return queue;
   }
+}
+
+/** Only callers that want the same lease can share one. The others meet in the server's queue. */
+function queueId({ target, ttlMs, details }: Request<Passable>): string {
+  return `${target.permits} ${details.slots} ${ttlMs} ${target.key}`;
+}
+
+function needsOwnValue({ details }: Request): boolean {
+  return details.identity !== undefined || details.ownLease === true;
+}
+
+function canShare(request: Request): boolean {
+  return request.settings.renew && !needsOwnValue(request);
 }
 
 function canPass(request: Request): request is Request<Passable> {

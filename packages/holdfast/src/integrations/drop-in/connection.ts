@@ -28,6 +28,10 @@ export interface ScriptCall {
   readonly args: readonly string[];
 }
 
+interface TimeoutOptions {
+  readonly commandTimeout?: number;
+}
+
 export const sha1 = (script: string): string => crypto().hash('sha1', script);
 
 /**
@@ -80,6 +84,13 @@ export class Connection {
       send: { value: send },
       sendPair: { value: adapter.sendPair && sendPair },
     });
+  }
+
+  /** Whether the client limits the wait for a reply: by ioredis's `commandTimeout`, or while it reconnects. */
+  get mayGiveUp(): boolean {
+    const { options } = this.client as { options?: TimeoutOptions & { redisOptions?: TimeoutOptions } };
+    const timeoutMs = options?.commandTimeout ?? options?.redisOptions?.commandTimeout;
+    return timeoutMs !== undefined || this.adapter?.isDisconnected?.() === true;
   }
 
   /** Waits for as long as the client does. */

@@ -25,6 +25,14 @@ export class Servers {
     // The originals promise no order, and a hand-off within the process is faster.
     const options = clients.length === 1 ? { localTurns: true, commandTimeoutMs: COMMAND_TIMEOUT_MS } : {};
     this.instance = internalsOf(new Holdfast(adapters, { ...options, asyncContext: false }));
+    this.instance.context.gates.isManual = true;
+  }
+
+  /** Whether so many clients could give up on a command that there would be no majority. */
+  get mayGiveUp(): boolean {
+    let patient = 0;
+    for (const connection of this.connections) if (!connection.mayGiveUp) patient++;
+    return patient < this.majority;
   }
 
   /**

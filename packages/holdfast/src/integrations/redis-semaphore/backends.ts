@@ -54,14 +54,19 @@ export function mutexBackend(clients: readonly object[], key: string, given: str
     acquire(lockTimeout, queueMs, signal) {
       if (!isTtl(lockTimeout)) return plain.acquire(lockTimeout);
       const lease = () =>
-        new LeaseHandle(servers, [stored]).acquire(lockTimeout, queueMs, async (ttlMs, waitMs) => {
-          try {
-            return [await Lock.acquireAs(lock, { ttlMs, waitMs, renew: false, signal, identifier })];
-          } catch (error) {
-            // For SET NX, a key of any type is taken.
-            throw error instanceof WrongTypeError ? new Refused(0, { cause: error }) : error;
-          }
-        });
+        new LeaseHandle(servers, [stored]).acquire(
+          lockTimeout,
+          queueMs,
+          async (ttlMs, waitMs) => {
+            try {
+              return [await Lock.acquireAs(lock, { ttlMs, waitMs, renew: false, signal, identifier })];
+            } catch (error) {
+              // For SET NX, a key of any type is taken.
+              throw error instanceof WrongTypeError ? new Refused(0, { cause: error }) : error;
+            }
+          },
+          signal,
+        );
       return leaseOrPlain(servers, { lease, plain: () => plain.acquire(lockTimeout) });
     },
     find: async () => [...(await findLeases(servers, stored, identifier)), plain],
@@ -101,6 +106,7 @@ export function semaphoreBackend(
         async (ttlMs, waitMs) => [
           await Semaphore.acquireAs(semaphore, identifier, { ttlMs, waitMs, renew: false, signal, permits }),
         ],
+        signal,
       );
       return withoutFallback(target, lease);
     },

@@ -1,0 +1,191 @@
+/**
+ * Flow control for the acquires of one instance on one server. A command that has been sent cannot be taken
+ * back: it delays the renewals and releases behind it, is repeated when it times out, and has to be undone when
+ * its caller gives up. So while the server is behind, new callers wait here and send nothing.
+ *
+ *     state   who is held
+ *     open    nobody
+ *     burst   patient callers; any other caller for one of their names lets them all go, and follows them
+ *     behind  everybody
+ *
+ *     from           event                                        to
+ *     open, burst    a reply is slow                              the same, and sends a ping
+ *     open, burst    a ping is overdue                            behind
+ *     open           too many calls are unanswered                burst
+ *     burst, behind  all is answered, and not all callers fit     the same, and sends the next group
+ *     burst, behind  all is answered, and all callers fit         open, and sends them
+ *     behind         the round trip has jumped, but is steady     open, and sends them
+ *     burst, behind  a ping times out, and nobody is held         open
+ *
+ * Pings do the measuring, since a count of requests in flight would miss the commands of callers that have
+ * left. The time between the replies to a ping before and a ping after a group is what that group has cost the
+ * server, however distant it is.
+ */
+import type { Session } from '../../session/session.ts';
+import type { Pings } from '../../store/pings.ts';
+import { inRootContext } from '../../util/background.ts';
+import { afterPendingIo } from '../../util/deadline.ts';
+import { nextTick } from '../../util/real-timers.ts';
+import { SilenceTimer } from '../../util/silence-timer.ts';
+import { Episode } from './episode.ts';
+import { type Group, isSteady, MAX_LAG_MS, nextGroup, type Round } from './group.ts';
+import { HeldCallers } from './held-callers.ts';
+import { pingUntilReply } from './ping.ts';
+
+/** Only one call in so many reads the server's last reply, which keeps a free lock cheap. */
+const CHECK_EVERY = 8;
+/** A slower reply is worth a ping. */
+const SLOW_MS = 500;
+/** More unanswered calls are a burst, unless the server has shown that it can take a larger group. */
+const MAX_BURST = 500;
+/** A waiter may yield twice before it sends its request. */
+const TICKS_TO_SEND = 3;
+
+export class Gate {
+  readonly held = new HeldCallers();
+  state: 'open' | 'burst' | 'behind' = 'open';
+  private readonly episode = new Episode();
+  /** The latest caller's key, which routes the pings. Behind a proxy, a fixed one could be on a dead shard. */
+  private key = '';
+  private calls = 0;
+  /** No call since this one has been answered. */
+  private unanswered = { since: -Infinity, call: 0 };
+  private maxBurst = MAX_BURST;
+  /** The shortest round trip since the last group. */
+  private usualMs = Infinity;
+  /** How long the overdue ping has taken in the end, if the lag began with a silence. */
+  private jumpedToMs = Infinity;
+  private isChecking = false;
+
+  constructor(
+    private readonly session: Session,
+    readonly pings: Pings,
+  ) {}
+
+  /** Counts a caller that wants to send a request. This may change the state. */
+  arrive(key: string): void {
+    this.key = key;
+    if (this.state !== 'behind' && ++this.calls % CHECK_EVERY === 0) this.readLastReply();
+  }
+
+  private readLastReply(): void {
+    const { silentSince, roundTripMs } = this.session.store.lastReply(this.key);
+    const now = this.session.clock.now();
+    this.usualMs = Math.min(this.usualMs, roundTripMs ?? Infinity);
+    const isSilent = now - silentSince > SLOW_MS;
+    const isSlow = isSilent || (roundTripMs ?? 0) > SLOW_MS;
+    if (isSlow && !this.isChecking) void inRootContext(() => this.checkLag(isSilent));
+    if (this.state !== 'open') return;
+    const answeredUpTo = silentSince - (roundTripMs ?? 0);
+    if (answeredUpTo > this.unanswered.since) this.unanswered = { since: now, call: this.calls };
+    const inFlight = this.calls - this.unanswered.call;
+    if (inFlight > this.maxBurst) this.enter('burst', inFlight);
+  }
+
+  /** A slow reply alone proves nothing: it may be old, or the event loop may have been blocked. */
+  private async checkLag(isSudden: boolean): Promise<void> {
+    const { calls } = this;
+    const { clock, commandTimeoutMs } = this.session;
+    this.isChecking = true;
+    const sentAt = clock.now();
+    let repliedAt: number | undefined;
+    const timeUp = () => afterPendingIo(() => repliedAt ?? this.enter('behind', this.calls - calls));
+    const overdue = new SilenceTimer(
+      { timeUp },
+      Math.min(this.usualMs + MAX_LAG_MS, commandTimeoutMs),
+      false,
+    );
+    repliedAt = await this.ping();
+    this.isChecking = false;
+    if (repliedAt === undefined) return;
+    overdue.clear();
+    if (isSudden && this.state === 'behind') this.jumpedToMs = repliedAt - sentAt;
+  }
+
+  private enter(state: 'burst' | 'behind', inFlight: number): void {
+    const before = this.state;
+    this.state = state;
+    if (state === 'behind' && before !== 'behind') this.episode.fellBehind(this.session.clock.now());
+    if (before === 'open') void inRootContext(() => this.sendInGroups(inFlight));
+  }
+
+  private async sendInGroups(inFlight: number): Promise<void> {
+    let round = await this.awaitReplies(inFlight);
+    const isDistant = isSteady(this.jumpedToMs, round.tookMs);
+    while (!isDistant) {
+      this.warnIfDue();
+      const group = nextGroup(round, this.session.commandTimeoutMs);
+      this.maxBurst = Math.max(MAX_BURST, group.size);
+      if (this.held.size <= group.size) break;
+      round = await this.sendGroup(group);
+    }
+    this.state = 'open';
+    this.jumpedToMs = Infinity;
+    this.unanswered.since = -Infinity;
+    this.held.admitAll();
+  }
+
+  private async sendGroup(group: Group): Promise<Round> {
+    const pingBefore = this.ping();
+    const requestsEach = this.held.admitGroup(group, this.session.clock.now()) / group.size;
+    for (let i = 0; i < TICKS_TO_SEND; i++) await new Promise<void>((resolve) => nextTick<[]>(resolve));
+    return { ...(await this.awaitReplies(group.size, pingBefore)), requestsEach };
+  }
+
+  /** Resolves when the server has answered all that has been sent, or when nobody waits for that any more. */
+  private async awaitReplies(callers: number, pingBefore?: Promise<number | undefined>): Promise<Round> {
+    const sentAt = this.session.clock.now();
+    const pingAfter = this.ping();
+    const beganAt = await pingBefore;
+    // If the group's own jobs block the event loop, the server is not to blame.
+    const blocks = new SilenceTimer({ timeUp() {} }, MAX_LAG_MS, false, beganAt);
+    const endedAt = await pingAfter;
+    blocks.clear();
+    if (endedAt === undefined) return await this.outlastSilence();
+    this.usualMs = (beganAt ?? endedAt) - sentAt;
+    const costMs = beganAt === undefined ? undefined : endedAt - beganAt - blocks.blockedMs;
+    return { callers, tookMs: endedAt - sentAt, costMs };
+  }
+
+  /** Afterwards nothing is known about the server, which may even be another one. */
+  private async outlastSilence(): Promise<Round> {
+    this.enter('behind', 0);
+    do this.onSilence();
+    while (this.held.size > 0 && (await this.ping()) === undefined);
+    return { callers: 0, tookMs: Infinity };
+  }
+
+  private ping(): Promise<number | undefined> {
+    return pingUntilReply(async (isRepeat) => {
+      if (isRepeat) this.onSilence();
+      return this.isClosed || (await this.pings.send(this.key));
+    }, this.session.commandTimeoutMs);
+  }
+
+  /** No reply will come through a closed instance or client, so callers go on to get their error. */
+  private get isClosed(): boolean {
+    try {
+      this.session.assertOpen();
+      return false;
+    } catch {
+      return true;
+    }
+  }
+
+  private onSilence(): void {
+    this.held.reportSilence();
+    this.warnIfDue();
+  }
+
+  private warnIfDue(): void {
+    const { clock, events, store } = this.session;
+    const { size } = this.held;
+    if (this.state !== 'behind' || size === 0 || !this.episode.continues(clock.now())) return;
+    const { place } = store.lastReply(this.key);
+    const callers = size === 1 ? '1 caller is' : `${size} callers are`;
+    events.warnEachTime(
+      'HOLDFAST_SERVER_BEHIND',
+      `Redis is behind${place ? ` (${place})` : ''}, so ${callers} waiting in this process until it catches up; check whether it is stalled, unreachable or overloaded (docs/operations/troubleshooting.md)`,
+    );
+  }
+}

@@ -1,0 +1,49 @@
+/** Decides how many held callers go next, and which of them are passed over. */
+
+/** How far behind a server may be. A group gets this much of its time, and a ping may be this late. */
+export const MAX_LAG_MS = 750;
+/** A smaller group would be too cheap to measure. */
+const MIN_SIZE = 8;
+/** With more, this process could be busy until their leases have expired. */
+const MAX_SIZE = 10_000;
+const MAX_GROWTH = 8;
+
+/** What pings have shown about the last group. */
+export interface Round {
+  readonly callers: number;
+  /** How many requests they need on average. The pings have measured only the first. */
+  readonly requestsEach?: number;
+  /** From sending the group until the server had answered all of it. */
+  readonly tookMs: number;
+  /** The part of that which the server spent on it. Unknown for callers that were never held. */
+  readonly costMs?: number | undefined;
+}
+
+export interface Group {
+  readonly size: number;
+  /** If not all callers fit, those with less time left for each request are passed over. */
+  readonly neededMs: number;
+}
+
+/**
+ * Whether two pings, with the usual load between them, have taken equally long. The server then keeps up, and
+ * has only become more distant. After a stall the second is faster, and in an overload it is slower.
+ */
+export function isSteady(firstMs: number, secondMs: number): boolean {
+  return Math.abs(secondMs - firstMs) < MAX_LAG_MS / 10;
+}
+
+export function nextGroup(
+  { callers, requestsEach = 1, tookMs, costMs }: Round,
+  commandTimeoutMs: number,
+): Group {
+  // The releases of one group come before the requests of the next, and neither may time out.
+  const budgetMs = Math.min(MAX_LAG_MS, commandTimeoutMs / 4);
+  const growth = Math.min(MAX_GROWTH, budgetMs / Math.max(0, requestsEach * (costMs ?? tookMs)));
+  // Passing callers over breaks their order, so it needs proof that the server is short of time.
+  const isSaturated = costMs !== undefined && growth < MAX_GROWTH;
+  return {
+    size: Math.max(MIN_SIZE, Math.min(MAX_SIZE, Math.floor(callers * growth))),
+    neededMs: isSaturated ? tookMs + Math.min(tookMs, budgetMs) : -Infinity,
+  };
+}

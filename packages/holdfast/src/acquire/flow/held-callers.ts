@@ -1,0 +1,76 @@
+/** The callers that flow control holds back from one server, in the order of their calls. */
+import type { Group } from './group.ts';
+
+export interface HeldCaller {
+  /** Its locks, for which no later caller may overtake it. */
+  readonly names: readonly string[];
+  /** Settles when it continues or fails. */
+  readonly turn: Promise<void>;
+  /** When it is expected to give up. */
+  readonly leavesAt: number;
+  /** How many requests it sends, one after another, before its work can begin. */
+  readonly requests: number;
+  admit(): void;
+  /** Called each time that a ping has to be repeated. */
+  onSilence(): void;
+}
+
+export class HeldCallers {
+  /** For each timeout bucket: how long after its call the signal of a held caller last aborted. */
+  readonly abortsAfterMs = new Map<string, number>();
+  private readonly callers = new Set<HeldCaller>();
+  /** Also counts those that have been admitted, until they continue a microtask later. */
+  private readonly countByName = new Map<string, number>();
+
+  get size(): number {
+    return this.callers.size;
+  }
+
+  has(name: string): boolean {
+    return this.countByName.size > 0 && this.countByName.has(name);
+  }
+
+  add(caller: HeldCaller): void {
+    const forget = () => {
+      this.callers.delete(caller);
+      this.count(caller, -1);
+    };
+    this.callers.add(caller);
+    this.count(caller, 1);
+    caller.turn.then(forget, forget);
+  }
+
+  /** Returns how many requests its callers need. */
+  admitGroup({ size, neededMs }: Group, now: number): number {
+    let requests = 0;
+    let surplus = this.size - size;
+    let room = size;
+    for (const caller of this.callers) {
+      if (surplus > 0 && caller.leavesAt - now < caller.requests * neededMs) surplus--;
+      else if (room-- === 0) break;
+      else {
+        this.callers.delete(caller);
+        caller.admit();
+        requests += caller.requests;
+      }
+    }
+    return requests;
+  }
+
+  admitAll(): void {
+    this.admitGroup({ size: this.size, neededMs: 0 }, 0);
+    this.abortsAfterMs.clear();
+  }
+
+  reportSilence(): void {
+    for (const caller of this.callers) caller.onSilence();
+  }
+
+  private count({ names }: HeldCaller, change: number): void {
+    for (const name of names) {
+      const count = (this.countByName.get(name) ?? 0) + change;
+      if (count === 0) this.countByName.delete(name);
+      else this.countByName.set(name, count);
+    }
+  }
+}

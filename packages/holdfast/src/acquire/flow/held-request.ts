@@ -1,0 +1,156 @@
+/** A `Request` at its server's gate. While it is held, it fails when and as it would have without a reply. */
+import { AcquireTimeoutError } from '../../errors.ts';
+import { patienceClass } from '../../protocol/holder-id.ts';
+import { isSilent } from '../../store/last-reply.ts';
+import { afterPendingIo, REPLY_GRACE_MS } from '../../util/deadline.ts';
+import { withResolvers } from '../../util/resolvers.ts';
+import { SilenceTimer } from '../../util/silence-timer.ts';
+import type { Context } from '../context.ts';
+import type { Request } from '../request.ts';
+import type { Waiters } from '../waiters.ts';
+import type { Gate } from './gate.ts';
+import type { HeldCaller } from './held-callers.ts';
+
+/** With a signal, which may abort at any time, only a wait above the default shows that there is time. */
+const PATIENT_MS = { plain: 5_000, withSignal: 20_000 };
+
+/** Returns a promise if the request has to wait before it sends anything. */
+export function passGate({ gates, partsForCall }: Context, request: Request): Promise<void> | undefined {
+  const { target, settings } = request;
+  const gate = gates.isManual || isUrgent(request) ? undefined : gates.of(target.key);
+  if (gate === undefined) return undefined;
+  const sends = !(settings.localTurns && partsForCall().cohorts.hasQueueFor(request));
+  if (sends) gate.arrive(target.key);
+  const isClosed = gate.state === 'behind' || (gate.state === 'burst' && isPatient(request));
+  if (!(isClosed && sends) && !wouldOvertake(gate, request)) return undefined;
+  const caller = new HeldRequest(request, gate, partsForCall().waiters);
+  gate.held.add(caller);
+  if (!isClosed) gate.held.admitAll();
+  return caller.turn;
+}
+
+function wouldOvertake({ held }: Gate, { details: { names }, target }: Request): boolean {
+  return names === undefined ? held.has(target.name) : names.some(held.has, held);
+}
+
+/** An adoption or an upgrade is about a lease that exists, and some scheduled jobs have no time to lose. */
+function isUrgent(request: Request): boolean {
+  const { details, target, session } = request;
+  return details.adopts || target.goesFirst || maxDelayMs(request) <= session.commandTimeoutMs;
+}
+
+/** A scheduled job that tried more than `minHoldMs` after the other processes would run a second time. */
+function maxDelayMs({ isTry, settings: { minHoldMs }, target, details }: Request): number {
+  return isTry && minHoldMs > 0 && (!target.shared || details.limit === 1) ? minHoldMs : Infinity;
+}
+
+/** Whether a few more round trips would cost the caller nothing. */
+function isPatient({ queues, details, settings: { waitMs, maxOutageMs }, signal, ttlMs }: Request): boolean {
+  // The callers of a flight have deadlines of their own.
+  if (!queues || details.flight) return false;
+  // A lease that outlasts the wait cannot expire on its way, and the jobs before it could use up that wait.
+  if (ttlMs > waitMs) return false;
+  return Math.min(waitMs, maxOutageMs) > (signal ? PATIENT_MS.withSignal : PATIENT_MS.plain);
+}
+
+class HeldRequest implements HeldCaller {
+  readonly names: readonly string[];
+  private readonly outcome = withResolvers<void>();
+  readonly turn = this.outcome.promise;
+  private readonly deadlineAt: number;
+  /** It also keeps the process alive, as a request would. */
+  private readonly timer: SilenceTimer;
+  private isOver = false;
+
+  constructor(
+    private readonly request: Request,
+    private readonly gate: Gate,
+    private readonly waiters: Waiters,
+  ) {
+    const now = request.session.clock.now();
+    this.names = request.details.names ?? [request.target.name];
+    this.deadlineAt = Math.min(request.deadlineAt, now + request.settings.maxOutageMs);
+    this.timer = new SilenceTimer(this, Math.max(REPLY_GRACE_MS, this.deadlineAt - now));
+    this.noteContention();
+    request.countAsWait();
+    request.outage?.track(this.turn, () => !request.isCancelled && this.deadlineAt < request.deadlineAt);
+    request.onCancel((error) => this.fail(error));
+  }
+
+  /**
+   * A signal is expected to abort when that of a similar caller did, unless it has outlived that one. An
+   * infinite wait is how a program asks for strict order, so it is never passed over on a guess.
+   */
+  get leavesAt(): number {
+    const { details, patience, startedAt, waitedMs } = this.request;
+    if (details.flight) return details.flight.deadlineAt;
+    const mayAbort = patience.signal !== undefined && patience.waitMs < Infinity;
+    const abortsAfterMs = (mayAbort && this.gate.held.abortsAfterMs.get(this.bucket)) || Infinity;
+    const abortsAt = waitedMs < abortsAfterMs + REPLY_GRACE_MS ? startedAt + abortsAfterMs : Infinity;
+    return Math.min(this.deadlineAt + this.timer.blockedMs, abortsAt);
+  }
+
+  /** A flight reads the result, acquires, and reads again. */
+  get requests(): number {
+    return this.request.details.flight ? 3 : 1;
+  }
+
+  admit(): void {
+    const { request } = this;
+    if (request.waitedMs >= maxDelayMs(request)) this.fail(this.noReply());
+    if (!this.end()) return;
+    request.blockedMs = this.timer.blockedMs;
+    this.outcome.resolve();
+  }
+
+  onSilence(): void {
+    const { session, deadlineAt, target } = this.request;
+    if (deadlineAt < Infinity || !session.mayWarnStillTrying) return;
+    const isOverdue = this.request.waitedMs >= session.commandTimeoutMs;
+    if (isOverdue && isSilent(session.store.lastReply(target.key), session.clock.now(), Infinity))
+      session.warnStillTrying(this.noReply());
+  }
+
+  /** @internal */
+  timeUp(): void {
+    afterPendingIo(() => this.isOver || this.fail(this.timeoutError()));
+  }
+
+  /** If others of this process are queued for the name, a server that replies is not to blame. */
+  private timeoutError(): Error {
+    const { mayTimeOut, deadlineAt, obstacles, session, target, waitedMs } = this.request;
+    this.noteContention();
+    const isWaitOver = mayTimeOut && this.deadlineAt === deadlineAt;
+    const isTaken = isWaitOver && obstacles.isHeld(session.clock.now(), waitedMs);
+    return isTaken ? new AcquireTimeoutError(target, waitedMs) : this.noReply();
+  }
+
+  private noteContention(): void {
+    const { request } = this;
+    if (request.queues && this.waiters.isContended(request.target))
+      request.obstacles.othersHoldIt(request.startedAt);
+  }
+
+  private get bucket(): string {
+    return patienceClass(this.request.patience.waitMs, true);
+  }
+
+  private noReply(): Error {
+    return this.gate.pings.noReply(this.request.target, this.request.waitedMs);
+  }
+
+  private fail(error: unknown): void {
+    if (!this.end()) return;
+    const { patience, waitedMs } = this.request;
+    if (patience.signal?.aborted) this.gate.held.abortsAfterMs.set(this.bucket, waitedMs);
+    this.outcome.reject(error);
+  }
+
+  /** Returns true the first time. */
+  private end(): boolean {
+    if (this.isOver) return false;
+    this.isOver = true;
+    this.timer.clear();
+    return true;
+  }
+}

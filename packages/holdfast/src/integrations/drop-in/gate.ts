@@ -1,0 +1,20 @@
+/**
+ * Flow control for a drop-in. The originals wait for a slow server for as long as their client does, so a held
+ * caller has no deadline. It is not held where the client could have ended that wait.
+ */
+import { onAbort } from '../../util/abort.ts';
+import { withResolvers } from '../../util/resolvers.ts';
+import type { Servers } from './servers.ts';
+
+/** Returns a promise if the caller has to wait before it sends anything. An abort resolves it, too. */
+export function passGate(servers: Servers, key: string, signal?: AbortSignal): Promise<void> | undefined {
+  const gate = servers.instance?.context.gates.of(key);
+  if (gate === undefined || servers.mayGiveUp) return undefined;
+  gate.arrive(key);
+  if (gate.state !== 'behind') return undefined;
+  const { promise: turn, resolve } = withResolvers<void>();
+  const admit = () => resolve();
+  const onSilence = () => void (servers.mayGiveUp && admit());
+  gate.held.add({ names: [], turn, leavesAt: Infinity, requests: 1, admit, onSilence });
+  return turn.then(onAbort(signal, admit));
+}

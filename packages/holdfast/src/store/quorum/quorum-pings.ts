@@ -1,0 +1,39 @@
+import type { Pings } from '../pings.ts';
+import type { Target } from '../target.ts';
+import type { Quorum } from './quorum.ts';
+import type { NodeReply } from './votes.ts';
+
+/** A quorum counts as one server, which is as far behind as the node that completes a majority. */
+export class QuorumPings implements Pings {
+  constructor(private readonly quorum: Quorum) {}
+
+  serverOf(): string {
+    return '';
+  }
+
+  /** It is no `Broadcast`, whose timer would keep the process alive, and which judges the nodes' health. */
+  send(key: string): Promise<boolean> {
+    const { nodes, majority } = this.quorum;
+    const up = nodes.filter((node) => !node.isDown);
+    const asked = up.length >= majority ? up : nodes;
+    let replies = 0;
+    let failures = 0;
+    return new Promise((resolve) => {
+      const count = (hasReplied: boolean) => {
+        if (hasReplied && ++replies === majority) resolve(true);
+        if (!hasReplied && asked.length - ++failures < majority) resolve(false);
+      };
+      for (const { store } of asked) void store.pings.send(key).then(count);
+    });
+  }
+
+  noReply(target: Target, waitedMs: number): Error {
+    const votes = this.quorum.nodes.map(
+      ({ store }): NodeReply<string> =>
+        store.lastReply(target.key).silentSince === Infinity
+          ? { state: 'replied', value: 'reached' }
+          : { state: 'failed', error: store.pings.noReply(target, waitedMs) },
+    );
+    return this.quorum.error(target, votes, String);
+  }
+}

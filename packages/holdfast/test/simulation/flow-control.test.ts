@@ -1,0 +1,362 @@
+/** Who is held while the server is behind, and what becomes of a held caller. */
+import { describe, expect, it } from 'vitest';
+import type { Client, Command, Holdfast, HoldfastEvents } from '../../src/index.ts';
+import { Mutex } from '../../src/integrations/redis-semaphore/index.ts';
+import { Congestion, type Job, outcomeOf } from './congestion.ts';
+import { sleep } from './distant.ts';
+import { isPing } from './limited-server.ts';
+
+const nothing = () => {};
+const locks =
+  (holdfast: Holdfast, options = {}): Job =>
+  (name) =>
+    holdfast.lock(name).use(nothing, options);
+const commandsFor = ({ sent }: Congestion, name: string) =>
+  sent.filter((command) => !isPing(command) && command.keys.some((key) => key.includes(name)));
+const distinct = async (outcomes: Promise<string>[]) => [...new Set(await Promise.all(outcomes))];
+const warningsOf = ({ warnings }: Congestion, code: string) => warnings.filter((one) => one.code === code);
+
+/** Stalls the server until the instance has noticed, and for `ms` more. */
+async function fallBehind(world: Congestion, job: Job, ms: number): Promise<void> {
+  world.stall(2_000 + ms);
+  await world.offer(30, 2_000, job);
+}
+
+/** Runs the scenario in a stall that has `ms` left. */
+const inStall = (ms: number, scenario: (holdfast: Holdfast, world: Congestion) => Promise<void>, nodes = 1) =>
+  Congestion.play(async (world) => {
+    const holdfast = await world.open();
+    await fallBehind(world, locks(holdfast), ms);
+    await scenario(holdfast, world);
+  }, nodes);
+
+function abortsAfter(ms: number): AbortSignal {
+  const abort = new AbortController();
+  setTimeout(() => abort.abort(), ms);
+  return abort.signal;
+}
+
+describe('a held caller', () => {
+  for (const [nodes, error] of [
+    [1, 'ConnectionError'],
+    [3, 'QuorumError'],
+  ] as const)
+    it(`gives up on time with a ${error}, and sends nothing`, () =>
+      inStall(
+        5_000,
+        async (holdfast, world) => {
+          const lock = holdfast.lock('held');
+          const calledAt = performance.now();
+          const calls = [
+            lock.use(nothing, { waitMs: 500 }),
+            lock.use(nothing, { waitMs: Infinity, maxOutageMs: 700 }),
+            lock.tryUse(nothing),
+            lock.use(nothing, { signal: abortsAfter(900) }),
+            holdfast.semaphore('held permits', { limit: 2 }).use(nothing, { waitMs: 1_100 }),
+          ];
+          const ends = calls.map(async (call) => [
+            await outcomeOf(call),
+            Math.round(performance.now() - calledAt),
+          ]);
+          expect(await Promise.all(ends)).toEqual([
+            [error, 500],
+            [error, 700],
+            [error, 3_000],
+            ['AbortError', 900],
+            [error, 1_100],
+          ]);
+          await sleep(5_000);
+          expect(commandsFor(world, 'held')).toEqual([]);
+        },
+        nodes,
+      ));
+
+  it('of singleFlight does not even read', () =>
+    inStall(2_000, async (holdfast, world) => {
+      expect(await outcomeOf(holdfast.singleFlight('held', nothing, { waitMs: 500 }))).toBe(
+        'ConnectionError',
+      );
+      await sleep(3_000);
+      expect(commandsFor(world, 'held')).toEqual([]);
+    }));
+
+  it.for([false, true])('keeps its order, with localTurns: %s', (localTurns) =>
+    inStall(2_000, async (holdfast, world) => {
+      const order: number[] = [];
+      world.roundTripMs = 20;
+      const calls = await world.offer(30, 3_000, (_, i) =>
+        holdfast.lock('chat', { localTurns }).use(() => order.push(i)),
+      );
+      expect(await distinct(calls)).toEqual(['done']);
+      expect(order).toEqual(order.toSorted((a, b) => a - b));
+    }),
+  );
+
+  it('has its time counted in the waited event', () =>
+    inStall(2_000, async (holdfast) => {
+      const waits: HoldfastEvents['waited'][] = [];
+      holdfast.on('waited', (event) => event.name === 'held' && waits.push(event));
+      await holdfast.lock('held').use(nothing);
+      expect(waits).toEqual([{ name: 'held', outcome: 'acquired', waitedMs: expect.closeTo(2_000, -2.5) }]);
+    }));
+
+  it('is cancelled by close(), after which the pings stop', () =>
+    inStall(30_000, async (holdfast, world) => {
+      const call = outcomeOf(holdfast.lock('held').use(nothing, { waitMs: Infinity }));
+      const before = world.sent.filter(isPing).length;
+      await holdfast.close();
+      expect(await call).toBe('ClosedError');
+      await sleep(20_000);
+      expect(world.sent.filter(isPing)).toHaveLength(before);
+    }));
+
+  it('learns that the client has been closed', () =>
+    Congestion.play(async (world) => {
+      const clients = world.clients();
+      const holdfast = await world.open({}, clients);
+      await fallBehind(world, locks(holdfast), 30_000);
+      const call = outcomeOf(holdfast.lock('held').use(nothing, { waitMs: Infinity }));
+      Object.assign(clients[0] as Client, { state: 'closed' });
+      world.rejection = new Error('Connection is closed.');
+      expect(await Promise.race([call, sleep(2_000)])).toBe('ClosedError');
+    }));
+
+  it("gets the client's reason, and goes soon after a client without an offline queue is back", () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.rejection = new Error('The client is offline');
+      await world.offer(30, 2_000, locks(holdfast));
+      await expect(holdfast.lock('held').acquire({ waitMs: 500 })).rejects.toThrow('The client is offline');
+      expect(commandsFor(world, 'held')).toEqual([]);
+      world.rejection = undefined;
+      expect(await outcomeOf(holdfast.lock('held').use(nothing, { waitMs: 150 }))).toBe('done');
+    }));
+
+  it('warns if its wait is infinite, and costs at most two pings a second', () =>
+    inStall(20_000, async (holdfast, world) => {
+      await holdfast.lock('held').use(nothing, { waitMs: Infinity });
+      expect(warningsOf(world, 'HOLDFAST_STILL_TRYING')).toHaveLength(1);
+      expect(world.sent.filter(isPing).length).toBeLessThan(2 * 20);
+    }));
+
+  it('does not blame the server for a blocked event loop', () =>
+    inStall(300, async (holdfast, world) => {
+      world.roundTripMs = 100;
+      const call = outcomeOf(holdfast.lock('held').use(nothing, { waitMs: 1_500 }));
+      world.block(2_000);
+      expect(await call).toBe('done');
+    }));
+
+  it('does not run a scheduled job once its minHoldMs has passed', () =>
+    inStall(300, async (holdfast, world) => {
+      const call = outcomeOf(holdfast.lock('held', { minHoldMs: 3_500 }).tryUse(nothing));
+      world.block(4_000);
+      expect(await call).toBe('ConnectionError');
+      expect(commandsFor(world, 'held')).toEqual([]);
+    }));
+
+  it('is told that the lock is busy if others wait for it on a server that replies', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const busy = holdfast.lock('busy');
+      await world.limitTo(30, locks(holdfast));
+      await busy.acquire();
+      void outcomeOf(busy.acquire({ waitMs: 60_000 }));
+      await world.offer(90, 5_000, locks(holdfast));
+      expect(await outcomeOf(busy.acquire({ waitMs: 2_000 }))).toBe('AcquireTimeoutError');
+    }));
+
+  it('with an infinite wait is not passed over because the signal of another has aborted', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const order: number[] = [];
+      const { signal } = new AbortController();
+      const job: Job = (name, i) =>
+        holdfast.lock(name).use(() => order.push(i), { signal, waitMs: Infinity });
+      await world.limitTo(30, job);
+      const first = await world.offer(60, 6_000, job);
+      void outcomeOf(holdfast.lock('other').use(nothing, { signal: abortsAfter(2_500), waitMs: Infinity }));
+      expect(await distinct([...first, ...(await world.offer(20, 15_000, job))])).toEqual(['done']);
+      expect(order).toEqual(order.toSorted((a, b) => a - b));
+    }));
+});
+
+describe('while the server is behind', () => {
+  it('renewals, releases, adoptions, upgrades and short scheduled jobs are sent at once', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      await holdfast.lock('renewed').acquire();
+      const lease = await holdfast.lock('released').acquire();
+      const detached = await (await holdfast.lock('adopted').acquire()).detach();
+      const reader = await holdfast.readWrite('upgraded').upgradeable.acquire();
+      await fallBehind(world, locks(holdfast), 2_500);
+      world.sent.length = 0;
+      const calls = [
+        lease.release(),
+        holdfast.adopt(detached),
+        reader.upgrade(),
+        holdfast.lock('tick', { minHoldMs: 2_000 }).tryUse(nothing),
+      ];
+      await sleep(10);
+      for (const name of ['released', 'adopted', 'upgraded', 'tick'])
+        expect(commandsFor(world, name)).not.toEqual([]);
+      await sleep(2_000);
+      expect(commandsFor(world, 'renewed')).not.toEqual([]);
+      await Promise.all(calls);
+    }));
+
+  it('the other shards of a Cluster are not held', () =>
+    Congestion.play(async (world) => {
+      const [client] = world.clients() as [Client];
+      const nodeOf = (key = '') => (key.includes('dead') ? 'b' : 'a');
+      const send = (command: Command) =>
+        nodeOf(command.keys[0]) === 'a' ? client.send(command) : new Promise(nothing);
+      const cluster = Object.create(client, {
+        cluster: { value: true },
+        nodeOf: { value: nodeOf },
+        send: { value: send },
+      });
+      const holdfast = await world.open({}, [cluster]);
+      void world.offer(30, 9_000, (name) => holdfast.lock(`dead:${name}`).use(nothing));
+      expect(await distinct(await world.offer(10, 9_000, locks(holdfast, { waitMs: 100 })))).toEqual([
+        'done',
+      ]);
+      expect(warningsOf(world, 'HOLDFAST_SERVER_BEHIND')[0]?.message).toContain('on node b');
+    }));
+
+  it('there is one warning for each episode of several seconds', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const counts = [];
+      for (const ms of [500, 7_000, 7_000]) {
+        await fallBehind(world, locks(holdfast), ms);
+        await sleep(ms + 15_000);
+        counts.push(warningsOf(world, 'HOLDFAST_SERVER_BEHIND').length);
+      }
+      expect(counts).toEqual([0, 1, 2]);
+      expect(warningsOf(world, 'HOLDFAST_SERVER_BEHIND')[0]?.message).toMatch(
+        /^Redis is behind, so \d+ callers are/,
+      );
+    }));
+
+  it('a late grant is released once, however often its request was repeated', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.stall(12_000);
+      await outcomeOf(holdfast.lock('late').acquire());
+      await sleep(5_000);
+      const withToken = world.sent.flatMap(({ tail = [] }) => tail).filter((one) => /^hf1-.*:\d+$/.test(one));
+      expect(withToken).toHaveLength(new Set(withToken).size);
+      expect(world.servers[0]?.model.peek('late')).toBeUndefined();
+    }));
+});
+
+describe('a healthy server', () => {
+  it.for([1, 300])('gets no ping at a round trip of %i ms', (roundTripMs) =>
+    Congestion.play(async (world) => {
+      world.roundTripMs = roundTripMs;
+      const job = locks(await world.open());
+      expect(await distinct(await world.offer(50, 3_000, job))).toEqual(['done']);
+      expect(await distinct(world.burst(490, job))).toEqual(['done']);
+      expect(world.sent.filter(isPing)).toEqual([]);
+    }),
+  );
+
+  it('gets no ping for a burst with localTurns', () =>
+    Congestion.play(async (world) => {
+      const lock = (await world.open()).lock('hot', { localTurns: true });
+      // Turns pass in real immediates, during which virtual time would jump to a deadline.
+      expect(await distinct(world.burst(700, () => lock.use(nothing, { waitMs: Infinity })))).toEqual([
+        'done',
+      ]);
+      expect(world.sent.filter(isPing)).toEqual([]);
+    }));
+
+  it('is not held up by the stalled minority of a quorum', () =>
+    Congestion.play(async (world) => {
+      const job = locks(await world.open(), { waitMs: 200 });
+      world.servers[0]?.stall(10_000);
+      expect(await distinct(await world.offer(20, 4_000, job))).toEqual(['done']);
+      expect(world.sent.filter(isPing)).toEqual([]);
+    }, 3));
+
+  it('fails no more tries once a jump of the round trip has proved to last', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const job: Job = (name) => holdfast.lock(name).tryUse(nothing);
+      await world.limitTo(50, job);
+      world.roundTripMs = 1_800;
+      await world.offer(30, 8_000, job);
+      expect(await distinct(await world.offer(30, 10_000, job))).toEqual(['done']);
+    }));
+
+  it('gets the request of an impatient caller at once, even behind a burst', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.roundTripMs = 200;
+      const calls = [
+        ...world.burst(550, locks(holdfast)),
+        holdfast.lock('patient').use(nothing),
+        holdfast.lock('short').use(nothing, { waitMs: 5_000, ttlMs: 5_000 }),
+        holdfast.lock('signal').use(nothing, { signal: new AbortController().signal }),
+        holdfast.lock('long ttl').use(nothing, { ttlMs: 60_000 }),
+        holdfast.lock('try').tryUse(nothing),
+        holdfast.singleFlight('flight', nothing, { waitMs: 2_000 }),
+      ];
+      await sleep(1);
+      const names = ['patient', 'short', 'signal', 'long ttl', 'try', 'flight'];
+      expect(names.filter((name) => commandsFor(world, name).length === 0)).toEqual(['patient']);
+      await Promise.all(calls);
+    }));
+
+  it('serves an impatient caller in time, and after the callers of a burst for its name', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const api = holdfast.semaphore('api', { limit: 5 });
+      const order: number[] = [];
+      await api.use(nothing);
+      world.roundTripMs = 200;
+      const burst = world.burst(550, locks(holdfast));
+      await Promise.all([10_000, 300, 300].map((waitMs, i) => api.use(() => order.push(i), { waitMs })));
+      expect(order).toEqual([0, 1, 2]);
+      expect(await distinct(burst)).toEqual(['done']);
+    }));
+});
+
+describe('the caller of a drop-in', { meta: { warnings: ['HOLDFAST_SERVER_BEHIND'] } }, () => {
+  async function stalled(world: Congestion, fields = {}) {
+    const client = Object.assign(world.clients()[0] as Client, fields);
+    const acquire = (name: string, signal?: AbortSignal) =>
+      new Mutex(client as never, name, { refreshInterval: 0, acquireTimeout: 1_000 }).acquire(signal);
+    await acquire('warm');
+    await fallBehind(world, (name) => acquire(name), 4_000);
+    return acquire;
+  }
+
+  it('is held beyond its timeout, as the original waits for its client, unless its signal aborts', () =>
+    Congestion.play(async (world) => {
+      const acquire = await stalled(world);
+      const call = outcomeOf(acquire('held'));
+      expect(await outcomeOf(acquire('held too', abortsAfter(2_000)))).toBe('AbortError');
+      expect(commandsFor(world, 'held')).toEqual([]);
+      expect(await call).toBe('done');
+    }));
+
+  it('is not held if the client has a command timeout', () =>
+    Congestion.play(async (world) => {
+      const call = (await stalled(world, { options: { commandTimeout: 60_000 } }))('sent');
+      await sleep(1);
+      expect(commandsFor(world, 'sent')).toHaveLength(1);
+      await call;
+    }));
+
+  it('is left to the client once that has lost its connection', () =>
+    Congestion.play(async (world) => {
+      let isDown = false;
+      const call = (await stalled(world, { isDisconnected: () => isDown }))('sent');
+      isDown = true;
+      await sleep(1_010);
+      expect(commandsFor(world, 'sent')).toHaveLength(1);
+      await call;
+    }));
+});
