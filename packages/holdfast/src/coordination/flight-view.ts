@@ -8,7 +8,7 @@ import type { FlightState, StoredResult } from '../store/results.ts';
 import type { CallLimits } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
 import { decodeError } from './codec.ts';
-import { latestCall, type Outcome } from './outcome.ts';
+import { type Ending, latestCall, type Outcome } from './outcome.ts';
 
 /** The server stores the age of a result in whole milliseconds. */
 const ROUNDING_MS = 2;
@@ -40,11 +40,13 @@ export class FlightView {
     return this.first !== undefined;
   }
 
-  async read(limits: CallLimits): Promise<FlightState> {
+  /** @param heldSince when this read was due, if flow control has delayed it */
+  async read(limits: CallLimits, heldSince?: number): Promise<FlightState> {
+    const looksBack = heldSince !== undefined && this.first === undefined;
     const sentAt = this.clock.now();
     // A caller that comes after this request is sent may have come after a `forget`.
     const lastCall = latestCall();
-    const state = await this.stored.read(this.first?.lastRun, limits);
+    const state = await this.stored.read(looksBack ? 0 : this.first?.lastRun, limits);
     const { result, ...rest } = state;
     this.first ??= { ...rest, lastCall };
     const { first } = this;
@@ -57,7 +59,9 @@ export class FlightView {
       until: this.ourTime(at),
     });
     const { finalFailure: failure } = state;
-    if (result !== undefined) this.outcome ??= { payload: result.payload, ...until(result.validUntil) };
+    const isKept = result !== undefined && result.validUntil > state.now;
+    if (looksBack && !isKept) this.outcome ??= this.missedOutcome(state, heldSince, lastCall);
+    else if (result !== undefined) this.outcome ??= { payload: result.payload, ...until(result.validUntil) };
     else if (failure !== undefined && failure.run > Math.max(first.lastFailure, first.lastRun))
       this.outcome ??= { error: decodeError(failure.error), ...until(failure.at) };
     return state;
@@ -79,6 +83,22 @@ export class FlightView {
     const now = this.clock.now();
     if (holder === undefined || now - holder.seenAt > MAX_READING_AGE_MS) return false;
     return holder.expiresAt - now < holder.longestMs * OVERDUE_BELOW;
+  }
+
+  /** The outcome of a run that has certainly ended after `since`, which a timely baseline would have preceded. */
+  private missedOutcome(
+    { result, finalFailure }: FlightState,
+    since: number,
+    lastCall: number,
+  ): Outcome | undefined {
+    const ifMissed = (ending: Ending, at: number) => {
+      const until = this.ourTime(at - ROUNDING_MS);
+      return until >= since ? { ...ending, certainCall: 0, lastCall, until } : undefined;
+    };
+    return (
+      (result && ifMissed({ payload: result.payload }, result.validUntil)) ??
+      (finalFailure && ifMissed({ error: decodeError(finalFailure.error) }, finalFailure.at))
+    );
   }
 
   private get aheadMs(): number {

@@ -80,7 +80,7 @@ export class ResultOrLease {
     const isCancelled = () => request.isCancelled;
     while (!isCancelled()) {
       const deadlineAt = clock.now() + Math.min(commandTimeoutMs, request.callTimeoutMs);
-      const reading = this.view.read({ deadlineAt, isCancelled });
+      const reading = this.view.read({ deadlineAt, isCancelled }, request.heldSince);
       request.outage?.track(reading, () => !isCancelled());
       try {
         return void (await reading);

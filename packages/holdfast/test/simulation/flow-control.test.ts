@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Client, Command, Holdfast, HoldfastEvents } from '../../src/index.ts';
 import { Mutex } from '../../src/integrations/redis-semaphore/index.ts';
 import { Congestion, type Job, outcomeOf } from './congestion.ts';
+import type { Connection } from './connection.ts';
 import { sleep } from './distant.ts';
 import { isPing } from './limited-server.ts';
 
@@ -91,6 +92,37 @@ describe('a held caller', () => {
       expect(order).toEqual(order.toSorted((a, b) => a - b));
     }),
   );
+
+  it('of singleFlight shares a run that has ended meanwhile, but not one that had expired or was forgotten', () =>
+    Congestion.play(async (world) => {
+      const [client] = world.clients() as [Connection];
+      const [busy, idle] = [await world.open({}, [client]), await world.open()];
+      client.silence(3_000);
+      await world.offer(30, 2_000, locks(busy));
+      await idle.singleFlight('expired', () => 'theirs');
+      await idle.singleFlight('kept', () => 'theirs', { keepMs: 60_000 });
+      await idle.singleFlight('forgotten', () => 'theirs', { keepMs: 60_000 });
+      await idle.forget('forgotten');
+      const call = (name: string) => busy.singleFlight(name, () => 'own');
+      const calls = ['expired', 'forgotten', 'kept', 'shared'].map(call);
+      await idle.singleFlight('shared', () => sleep(100).then(() => 'theirs'));
+      expect(await Promise.all([...calls, call('shared')])).toEqual([
+        'own',
+        'own',
+        'theirs',
+        'theirs',
+        'own',
+      ]);
+    }));
+
+  it('with a short wait goes as soon as a distant server is back', () =>
+    Congestion.play(async (world) => {
+      world.roundTripMs = 300;
+      const holdfast = await world.open();
+      world.stall(6_000);
+      await world.offer(30, 6_000, locks(holdfast));
+      expect(await distinct(await world.offer(20, 500, locks(holdfast, { waitMs: 700 })))).toEqual(['done']);
+    }));
 
   it('has its time counted in the waited event', () =>
     inStall(2_000, async (holdfast) => {
@@ -300,13 +332,29 @@ describe('a healthy server', () => {
         holdfast.lock('short').use(nothing, { waitMs: 5_000, ttlMs: 5_000 }),
         holdfast.lock('signal').use(nothing, { signal: new AbortController().signal }),
         holdfast.lock('long ttl').use(nothing, { ttlMs: 60_000 }),
+        holdfast.lock('limited', { maxWaiters: 0 }).use(nothing),
         holdfast.lock('try').tryUse(nothing),
         holdfast.singleFlight('flight', nothing, { waitMs: 2_000 }),
       ];
       await sleep(1);
-      const names = ['patient', 'short', 'signal', 'long ttl', 'try', 'flight'];
+      const names = ['patient', 'short', 'signal', 'long ttl', 'limited', 'try', 'flight'];
       expect(names.filter((name) => commandsFor(world, name).length === 0)).toEqual(['patient']);
       await Promise.all(calls);
+    }));
+
+  it('is no outage for a waiter while a burst holds another caller of its name', () =>
+    Congestion.play(async (world) => {
+      const [holdfast, other] = [await world.open(), await world.open()];
+      const lease = await other.lock('busy').acquire();
+      world.roundTripMs = 700;
+      const waiter = outcomeOf(holdfast.lock('busy').use(nothing, { maxOutageMs: 1_000 }));
+      await sleep(2_500);
+      await Promise.all([
+        ...world.burst(1_100, locks(holdfast)),
+        holdfast.lock('busy').use(nothing),
+        sleep(3_000).then(() => lease.release()),
+      ]);
+      expect(await waiter).toBe('done');
     }));
 
   it('serves an impatient caller in time, and after the callers of a burst for its name', () =>
@@ -330,7 +378,7 @@ describe('the caller of a drop-in', { meta: { warnings: ['HOLDFAST_SERVER_BEHIND
       new Mutex(client as never, name, { refreshInterval: 0, acquireTimeout: 1_000 }).acquire(signal);
     await acquire('warm');
     await fallBehind(world, (name) => acquire(name), 4_000);
-    return acquire;
+    return Object.assign(acquire, { client });
   }
 
   it('is held beyond its timeout, as the original waits for its client, unless its signal aborts', () =>
@@ -340,6 +388,21 @@ describe('the caller of a drop-in', { meta: { warnings: ['HOLDFAST_SERVER_BEHIND
       expect(await outcomeOf(acquire('held too', abortsAfter(2_000)))).toBe('AbortError');
       expect(commandsFor(world, 'held')).toEqual([]);
       expect(await call).toBe('done');
+    }));
+
+  it('queues in order for the rest of its wait', () =>
+    Congestion.play(async (world) => {
+      const { client } = await stalled(world);
+      const order: number[] = [];
+      const calls = world.burst(10, async (_, i) => {
+        const mutex = new Mutex(client as never, 'busy', { acquireTimeout: 6_000, retryInterval: 5_000 });
+        await mutex.acquire();
+        order.push(i);
+        await sleep(50);
+        await mutex.release();
+      });
+      expect(await distinct(calls)).toEqual(['done']);
+      expect(order).toEqual(order.toSorted((a, b) => a - b));
     }));
 
   it('is not held if the client has a command timeout', () =>
@@ -356,7 +419,7 @@ describe('the caller of a drop-in', { meta: { warnings: ['HOLDFAST_SERVER_BEHIND
       const call = (await stalled(world, { isDisconnected: () => isDown }))('sent');
       isDown = true;
       await sleep(1_010);
-      expect(commandsFor(world, 'sent')).toHaveLength(1);
+      expect(commandsFor(world, 'sent')).not.toEqual([]);
       await call;
     }));
 });

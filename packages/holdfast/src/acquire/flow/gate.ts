@@ -38,6 +38,8 @@ const CHECK_EVERY = 8;
 const SLOW_MS = 500;
 /** More unanswered calls are a burst, unless the server has shown that it can take a larger group. */
 const MAX_BURST = 500;
+/** One for this group, one for the next, and one to spare. */
+const LAST_CHANCE_ROUND_TRIPS = 3;
 /** A waiter may yield twice before it sends its request. */
 const TICKS_TO_SEND = 3;
 
@@ -55,6 +57,8 @@ export class Gate {
   private usualMs = Infinity;
   /** How long the overdue ping has taken in the end, if the lag began with a silence. */
   private jumpedToMs = Infinity;
+  /** The shortest round trip ever. */
+  private distanceMs: number | undefined;
   private isChecking = false;
 
   constructor(
@@ -72,6 +76,7 @@ export class Gate {
     const { silentSince, roundTripMs } = this.session.store.lastReply(this.key);
     const now = this.session.clock.now();
     this.usualMs = Math.min(this.usualMs, roundTripMs ?? Infinity);
+    if (roundTripMs !== undefined) this.distanceMs = Math.min(this.distanceMs ?? Infinity, roundTripMs);
     const isSilent = now - silentSince > SLOW_MS;
     const isSlow = isSilent || (roundTripMs ?? 0) > SLOW_MS;
     if (isSlow && !this.isChecking) void inRootContext(() => this.checkLag(isSilent));
@@ -127,9 +132,14 @@ export class Gate {
 
   private async sendGroup(group: Group): Promise<Round> {
     const pingBefore = this.ping();
-    const requestsEach = this.held.admitGroup(group, this.session.clock.now()) / group.size;
+    const now = this.session.clock.now();
+    const { size } = this.held;
+    const requestsEach = this.held.admitGroup(group, now) / group.size;
+    // While the groups are still growing, a distant server has room for those that cannot wait for the next.
+    if (group.neededMs < 0) this.held.admitLeavers(now + LAST_CHANCE_ROUND_TRIPS * (this.distanceMs ?? 0));
+    const callers = size - this.held.size;
     for (let i = 0; i < TICKS_TO_SEND; i++) await new Promise<void>((resolve) => nextTick<[]>(resolve));
-    return { ...(await this.awaitReplies(group.size, pingBefore)), requestsEach };
+    return { ...(await this.awaitReplies(callers, pingBefore)), requestsEach };
   }
 
   /** Resolves when the server has answered all that has been sent, or when nobody waits for that any more. */

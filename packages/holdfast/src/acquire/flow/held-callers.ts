@@ -5,12 +5,13 @@ export interface HeldCaller {
   /** Its locks, for which no later caller may overtake it. */
   readonly names: readonly string[];
   /** Settles when it continues or fails. */
-  readonly turn: Promise<void>;
+  readonly turn: Promise<unknown>;
   /** When it is expected to give up. */
   readonly leavesAt: number;
   /** How many requests it sends, one after another, before its work can begin. */
   readonly requests: number;
-  admit(): void;
+  /** @param neededMs see `Group` */
+  admit(neededMs: number): void;
   /** Called each time that a ping has to be repeated. */
   onSilence(): void;
 }
@@ -50,11 +51,22 @@ export class HeldCallers {
       else if (room-- === 0) break;
       else {
         this.callers.delete(caller);
-        caller.admit();
+        caller.admit(neededMs);
         requests += caller.requests;
       }
     }
     return requests;
+  }
+
+  /** Admits those that give up before that time, unless an earlier caller stays held for one of their names. */
+  admitLeavers(before: number): void {
+    const staying = new Set<string>();
+    for (const caller of this.callers) {
+      if (caller.leavesAt < before && !caller.names.some(staying.has, staying)) {
+        this.callers.delete(caller);
+        caller.admit(0);
+      } else for (const name of caller.names) staying.add(name);
+    }
   }
 
   admitAll(): void {

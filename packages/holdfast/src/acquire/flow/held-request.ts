@@ -45,7 +45,10 @@ function maxDelayMs({ isTry, settings: { minHoldMs }, target, details }: Request
 }
 
 /** Whether a few more round trips would cost the caller nothing. */
-function isPatient({ queues, details, settings: { waitMs, maxOutageMs }, signal, ttlMs }: Request): boolean {
+function isPatient({ queues, details, settings, signal, ttlMs }: Request): boolean {
+  const { waitMs, maxOutageMs, maxWaiters } = settings;
+  // It would take up the room of the next caller.
+  if (maxWaiters < Infinity) return false;
   // The callers of a flight have deadlines of their own.
   if (!queues || details.flight) return false;
   // A lease that outlasts the wait cannot expire on its way, and the jobs before it could use up that wait.
@@ -72,8 +75,10 @@ class HeldRequest implements HeldCaller {
     this.deadlineAt = Math.min(request.deadlineAt, now + request.settings.maxOutageMs);
     this.timer = new SilenceTimer(this, Math.max(REPLY_GRACE_MS, this.deadlineAt - now));
     this.noteContention();
+    request.heldSince = now;
     request.countAsWait();
-    request.outage?.track(this.turn, () => !request.isCancelled && this.deadlineAt < request.deadlineAt);
+    if (gate.state === 'behind')
+      request.outage?.track(this.turn, () => !request.isCancelled && this.deadlineAt < request.deadlineAt);
     request.onCancel((error) => this.fail(error));
   }
 
