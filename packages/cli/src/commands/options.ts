@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { duration } from '../format/duration.ts';
 
 export type ExitWith = (code: Promise<number>) => Promise<void>;
@@ -23,7 +23,17 @@ export function withConnection(command: Command): Command {
   return withServer(command).option(
     '--prefix <prefix>',
     "your application's key prefix; without it, a lock's name is its whole key",
+    parsePrefix,
   );
+}
+
+/** A long option, the separator `--`, or the subcommands' short options, which can be combined. */
+const OPTION = /^--|^-[hqvy]+$/;
+
+/** After `--prefix $UNSET`, the next option would become the prefix, and select other locks. */
+export function parsePrefix(text: string): string {
+  if (OPTION.test(text)) throw new InvalidArgumentError('That is an option. Is a shell variable unset?');
+  return text;
 }
 
 /** A duration option. `defaultValue` is parsed like user input, and shown verbatim in the help. */

@@ -6,7 +6,7 @@ import { atLeastOneMs } from '../format/duration.ts';
 import { integerBetween } from '../format/numbers.ts';
 import type { TopOptions } from '../top/top.ts';
 import type { UiOptions } from '../ui/ui.ts';
-import { durationOption, type ExitWith, withConnection, withServer } from './options.ts';
+import { durationOption, type ExitWith, parsePrefix, withConnection, withServer } from './options.ts';
 
 const TOP_HELP = `
 Examples:
@@ -76,7 +76,7 @@ export function addAudit(program: Command, exitWith: ExitWith): void {
     program
       .command('audit')
       .description('scan a server for stuck or unsafe locks from any library')
-      .option('--prefix <text...>', 'scan only keys with these prefixes')
+      .option('--prefix <text...>', 'scan only keys with these prefixes', addPrefix)
       .option('--sample <n>', 'maximum number of keys to scan per server', integerBetween(1), 1_000_000)
       .addOption(durationOption('--max-ttl <duration>', 'report locks with a longer TTL', '1d', atLeastOneMs))
       .option('--all', 'include low-confidence findings'),
@@ -85,6 +85,10 @@ export function addAudit(program: Command, exitWith: ExitWith): void {
     .action((options: AuditOptions) =>
       exitWith(import('../audit/audit.ts').then(({ audit }) => audit(options))),
     );
+}
+
+function addPrefix(text: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, parsePrefix(text)];
 }
 
 const DOCTOR_HELP = `

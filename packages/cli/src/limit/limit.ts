@@ -7,6 +7,7 @@ import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
 import { incompleteHint, nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
 import { INSPECT } from '../inspect/entry.ts';
+import { repeatedPrefixHint } from '../inspect/repeated-prefix.ts';
 
 /** Sets a semaphore's stored limit, and prints the effect on its holders and waiters. */
 export async function limit(name: string, permits: number, options: ConnectionOptions): Promise<number> {
@@ -27,6 +28,7 @@ export async function limit(name: string, permits: number, options: ConnectionOp
   const others = await nameElsewhere(session, name);
   const hint =
     nameHint(others, 'limit', [name, String(permits)]) ??
+    (held || queueLength ? undefined : repeatedPrefixHint(session, 'limit', [name, String(permits)])) ??
     (before === undefined ? incompleteHint(others) : undefined);
   if (hint !== undefined) note(hint, options.json);
   if (options.json) {

@@ -14,6 +14,7 @@ import { logForcedRelease } from '../inspect/audit-log.ts';
 import { incompleteHint, nameElsewhere, nameHint } from '../inspect/elsewhere.ts';
 import { type Entry, type Holder, type InspectedEntry, lookUp, oldestFirst } from '../inspect/entry.ts';
 import { wrongPrefixHint } from '../inspect/prefixes.ts';
+import { repeatedPrefixHint } from '../inspect/repeated-prefix.ts';
 import type { Kind } from '../internal.ts';
 import { cooldownText, formatProcess } from '../run/busy.ts';
 
@@ -129,7 +130,11 @@ async function notHeldText(
   const others = await nameElsewhere(session, name);
   const hint =
     nameHint(others, 'release', [name], flags) ??
-    (held === 0 ? (incompleteHint(others) ?? (await wrongPrefixHint(session))) : undefined);
+    (held === 0
+      ? (repeatedPrefixHint(session, 'release', [name], flags) ??
+        incompleteHint(others) ??
+        (await wrongPrefixHint(session)))
+      : undefined);
   return `${why}; nothing released${hint === undefined ? '' : `; ${hint}`}`;
 }
 

@@ -1,8 +1,10 @@
 /** Reads what the live view shows, continuing the scan of each server from one refresh to the next. */
 import { checkShards } from '../connect/servers.ts';
 import type { AdminSession } from '../connect/session.ts';
+import { isIdle } from '../inspect/entry.ts';
 import { inspectAll, type Overview, scanServers } from '../inspect/overview.ts';
 import { passPrefixText, prefixesInUse, wrongPrefixHint } from '../inspect/prefixes.ts';
+import { repeatedPrefixHint } from '../inspect/repeated-prefix.ts';
 import type { Bounds } from '../inspect/scan.ts';
 import { Sweep } from './sweep.ts';
 
@@ -47,10 +49,11 @@ export class LiveReader {
     const passMs = passes.every((ms) => ms !== undefined) ? Math.max(...passes) : undefined;
     const isPartial = scan.cut !== undefined;
     const needsHint = session.prefix === '' ? isPartial : seen.entries.length === 0;
+    const repeated = seen.entries.every(isIdle) ? repeatedPrefixHint(session, 'top', [pattern]) : undefined;
     return {
       ...seen,
       partial: isPartial ? { passMs } : undefined,
-      hint: needsHint ? await this.prefixHint() : undefined,
+      hint: repeated ?? (needsHint ? await this.prefixHint() : undefined),
     };
   }
 
