@@ -41,24 +41,24 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
   const changelog = join(copy, 'CHANGELOG.md');
   writeFileSync(changelog, '# Changelog\n\n## Unreleased\n\n- Something.\n\n## 1.0.0\n');
   run('git', 'commit', '--quiet', '--all', '--message', 'Something new');
-  run('node', 'scripts/release/release.mjs', '9.8.7', '--no-check');
-  expect(run('git', 'describe')).toBe('v9.8.7\n');
+  run('node', 'scripts/release/release.mjs', '9.10.7', '--no-check');
+  expect(run('git', 'describe')).toBe('v9.10.7\n');
   const { packages } = JSON.parse(readFileSync(join(copy, 'package-lock.json'), 'utf8'));
   for (const folder of ['', 'packages/cli', 'packages/review'])
-    expect(packages[folder].version).toBe('9.8.7');
+    expect(packages[folder].version).toBe('9.10.7');
   expect(run('git', 'status', '--porcelain')).toBe('');
-  expect(readFileSync(changelog, 'utf8')).toBe('# Changelog\n\n## 9.8.7\n\n- Something.\n\n## 1.0.0\n');
+  expect(readFileSync(changelog, 'utf8')).toBe('# Changelog\n\n## 9.10.7\n\n- Something.\n\n## 1.0.0\n');
   expect(() => run('node', 'scripts/release/release.mjs', '9.8.8', '--no-check')).toThrow(
     /nothing under "Unreleased"/,
   );
 
-  expect(() => run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.7')).toThrow(
+  expect(() => run('node', 'scripts/release/publish-manifest.mjs', 'v9.10.7')).toThrow(
     /git remote set-url origin/,
   );
   expect(run('git', 'status', '--porcelain')).toBe('');
   for (const remote of REMOTES) {
     run('git', 'remote', 'set-url', 'origin', remote);
-    run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.7');
+    run('node', 'scripts/release/publish-manifest.mjs', 'v9.10.7');
     expect(JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')), remote).toMatchObject({
       repository: { type: 'git', url: 'git+https://github.com/owner/name.js.git' },
       bugs: { url: 'https://github.com/owner/name.js/issues' },
@@ -68,13 +68,13 @@ test('a release has its version everywhere, a heading in the changelog, and a ma
   }
 
   expect(() => run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.6')).toThrow(/does not match/);
-  run('node', 'scripts/release/publish-manifest.mjs', 'v9.8.7');
+  run('node', 'scripts/release/publish-manifest.mjs', 'v9.10.7');
   const manifest = JSON.parse(readFileSync(join(copy, 'package.json'), 'utf8')) as Record<string, unknown>;
-  expect(manifest).toMatchObject({ name: 'holdfast', version: '9.8.7', type: 'module', license: 'MIT' });
+  expect(manifest).toMatchObject({ name: 'holdfast', version: '9.10.7', type: 'module', license: 'MIT' });
   for (const key of ['private', 'scripts', 'workspaces', 'dependencies', 'devDependencies'])
     expect(manifest).not.toHaveProperty(key);
   const reviewer: unknown = JSON.parse(readFileSync(join(copy, 'packages/review/package.json'), 'utf8'));
-  expect(reviewer).toMatchObject({ name: '@holdfast/review', version: '9.8.7' });
+  expect(reviewer).toMatchObject({ name: '@holdfast/review', version: '9.10.7' });
   expect(reviewer).toHaveProperty('repository.directory', 'packages/review');
   expect(reviewer).not.toHaveProperty('private');
 });
