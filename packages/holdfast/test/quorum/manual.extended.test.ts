@@ -2,8 +2,9 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import type { Holdfast, Lock, Semaphore } from '../../src/index.ts';
 import { Nodes, openQuorum } from './support/nodes.ts';
@@ -30,8 +31,11 @@ test.each(['With ioredis', 'With node-redis'])(
 );
 
 type Usable = Lock | Semaphore;
-type UseBoth = (from: Usable, to: Usable, work: () => Promise<void>) => Promise<void>;
-const STEP = codeUnder('operations/operating.md', 'Move from one server to a quorum');
+type UseBoth = (from: Usable, to: Usable, work: (signal: AbortSignal) => unknown) => Promise<void>;
+const STEP = codeUnder('operations/operating.md', 'Deploy twice').replace(
+  "'holdfast'",
+  `'${new URL('packages/holdfast/bundle/index.js', ROOT)}'`,
+);
 const { useBoth }: { useBoth: UseBoth } = await import(`data:text/javascript,${encodeURIComponent(STEP)}`);
 
 describe.each([
@@ -78,6 +82,92 @@ describe.each([
     // In a quorum, the server that both instances have used is now needed for a majority.
     await nodes.server(2).kill9();
     expect(await to.use(() => 'served')).toBe('served');
+  });
+});
+
+/** An instance on the first node, and one on all three. */
+async function startMove() {
+  const nodes = await Nodes.start();
+  const old = await openQuorum(nodes.servers.slice(0, 1), { prefix: 'old' });
+  const next = await openQuorum(nodes.servers, { prefix: 'new' });
+  return {
+    old: old.holdfast,
+    next: next.holdfast,
+    oldUrl: nodes.server(0).url,
+    async [Symbol.asyncDispose]() {
+      for (const one of [next, old, nodes]) await one[Symbol.asyncDispose]();
+    },
+  };
+}
+
+describe('deploying twice', () => {
+  test.each(['old', 'next'] as const)('the work sees at once that its %s lease has expired', async (side) => {
+    await using move = await startMove();
+    const lockOf = (one: typeof side) => move[one].lock('job', { ttlMs: one === side ? 60_000 : 600_000 });
+    let isAborted = false;
+    const call = useBoth(lockOf('old'), lockOf('next'), (signal) => {
+      // As after synchronous work: time has passed, but no timer has run.
+      const later = performance.now() + 60_000;
+      using _ = vi.spyOn(performance, 'now').mockReturnValue(later);
+      isAborted = signal.aborted;
+    });
+    await expect(call).rejects.toMatchObject({ code: 'HOLDFAST_LEASE_LOST' });
+    expect(isAborted).toBe(true);
+  });
+
+  test('the work does not begin if the old lease is lost during the wait for the new one', async () => {
+    await using move = await startMove();
+    const [from, to, work] = [move.old.lock('job'), move.next.lock('job'), vi.fn()];
+    const rival = await to.acquire();
+    const outcome = useBoth(from, to, work).catch((error) => error.code);
+    await eventually(async () => (await move.next.inspect('job')).queueLength === 1);
+    await from.forceRelease();
+    await rival.release();
+    expect(await outcome).toBe('HOLDFAST_LEASE_LOST');
+    expect(work).not.toHaveBeenCalled();
+  });
+
+  test('only a reservation from before the first deployment has to be waited for', async () => {
+    await using move = await startMove();
+    const options = { minHoldMs: 600_000 };
+    await move.old.lock('before', options).use(() => {});
+    await useBoth(move.old.lock('after', options), move.next.lock('after', options), () => {});
+    const isFree = async (one: Holdfast, name: string) => (await one.lock(name).tryUse(() => {})).acquired;
+    expect(await isFree(move.next, 'before')).toBe(true);
+    expect([await isFree(move.old, 'after'), await isFree(move.next, 'after')]).toEqual([false, false]);
+  });
+});
+
+describe('stopping and switching', () => {
+  const TAKEN_MS = 2_000;
+  const CLI = fileURLToPath(new URL('packages/cli/bin/holdfast.js', ROOT));
+  const pool = (one: Holdfast) => one.semaphore('job', { limit: 1, slots: true });
+  const lock = (one: Holdfast) => one.lock('job');
+  const cooling = (one: Holdfast) => one.lock('job', { cooldownMs: TAKEN_MS });
+  const reserve = (one: Usable) => one.use(() => {}, { minHoldMs: TAKEN_MS });
+  const detach = async (one: Usable) => (await one.acquire()).detach({ ttlMs: TAKEN_MS });
+
+  /** Step 2: whether the table has anything in the column HOLDER. */
+  async function isListedAsTaken(url: string): Promise<boolean> {
+    const { stdout } = await promisify(execFile)(process.execPath, [CLI, 'ls', '--url', url]);
+    const [, , , holder = '-'] = /^old:job .*/m.exec(stdout)?.[0].split(/ {2,}/) ?? [];
+    return holder !== '-';
+  }
+
+  test.each([
+    { what: 'a reserved lock', open: lock, leave: reserve },
+    { what: 'a reserved slot', open: pool, leave: reserve },
+    { what: 'a detached lock', open: lock, leave: detach },
+    { what: 'a detached slot', open: pool, leave: detach },
+    { what: 'a cooldown', open: cooling, leave: (one: Usable) => one.acquire() },
+  ])('outlasts $what', async ({ open, leave }) => {
+    await using move = await startMove();
+    const startedAt = Date.now();
+    await leave(open(move.old));
+    await move.old.close();
+    await eventually(async () => !(await isListedAsTaken(move.oldUrl)), { withinMs: 60_000, everyMs: 300 });
+    const to: Usable = open(move.next);
+    expect(await to.use(() => Date.now() - startedAt)).toBeGreaterThanOrEqual(TAKEN_MS);
   });
 });
 
