@@ -156,6 +156,7 @@ export class HoldfastLocks implements AsyncDisposable {
    * process.once('SIGTERM', async () => {
    *   await holdfast.close({ drainMs: 25_000 });
    *   redis.disconnect();
+   *   process.exit(); // work that is still running has lost its lock
    * });
    */
   async close(options?: CloseOptions): Promise<void> {
