@@ -1,5 +1,7 @@
 // Writes the grammars that the reviewer loads into packages/review/grammars/, with their licences. Their
 // packages are 170 MB, mostly for other languages and platforms. These files are 18 MB, and 1 MB with Brotli.
+// The reviewer uses web-tree-sitter because @ast-grep/napi needs 166 MB and install scripts. When you update
+// @vscode/tree-sitter-wasm, check the copyright notices below.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';

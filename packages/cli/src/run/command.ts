@@ -45,7 +45,10 @@ export class Command {
     );
   }
 
-  /** The signal that has killed the command, if any. */
+  /**
+   * The signal that has killed the command, if any. Node.js reports a real-time signal, such as SIGRTMIN, as
+   * an exit with code 0, so the lock is then released without waiting for the rest of the job.
+   */
   get killedBy(): NodeJS.Signals | null {
     return this.#child.signalCode;
   }

@@ -2,6 +2,9 @@
  * A Cluster client that reads from replicas (node-redis, GLIDE) marks its connections READONLY. After a
  * planned failover, the demoted primary then runs a script instead of redirecting it, and refuses its first
  * write. Without a MOVED reply, the client keeps sending scripts there.
+ *
+ * Read-only scripts are not refused, so they go to the old primary until the client's first write. GLIDE's
+ * first call after a failover can take over a second, and its waiters usually poll for under 5 s.
  */
 import { classify } from '../failure/classify.ts';
 import type { Client, Command } from './client.ts';

@@ -1,6 +1,37 @@
 /**
  * The end of a transaction: one script checks the leases, applies the writes and releases. Each hold goes
  * through its ordinary release, and takes its reply from that script.
+ *
+ * What a fault does during (1) the acquire and the reads, (2) the function, (3) the writes and the release:
+ * - The process crashes.
+ *   1. The lease expires.
+ *   2. The lease expires, and nothing is written.
+ *   3. The script runs whole, or not at all.
+ * - The process stalls.
+ *   1. A lease that is too old by the time it arrives is requested again, with new reads.
+ *   2. The lease is lost, and nothing is sent.
+ *   3. The server checks every lease.
+ * - The request is lost.
+ *   1. It is resent until `waitMs` ends; reads that travel alone, until `commandTimeoutMs`.
+ *   2. A renewal is retried.
+ *   3. It is resent until `commandTimeoutMs`. Then the outcome is unknown, and only the release is retried.
+ * - The reply is lost.
+ *   1. The resent request reads again.
+ *   2. A renewal is retried.
+ *   3. The resent request finds the record. Without one, the outcome is unknown.
+ * - A late duplicate arrives.
+ *   1. It reads only under the lock, and its reply is ignored.
+ *   2. It only extends the lease.
+ *   3. It finds the locks released, or the record.
+ * - The server refuses.
+ *   1. The function does not run.
+ *   2. The lease may expire.
+ *   3. The record is the first write, so a full or read-only server applies nothing. An ordinary release
+ *      follows. After a resend, the outcome is unknown.
+ * - `close()` comes.
+ *   1. The acquire is cancelled.
+ *   2. A drain waits. Otherwise the lease is lost, and nothing is written.
+ *   3. It waits for the reply.
  */
 import { ConnectionError, GuardedWriteError } from '../errors.ts';
 import { isTransient } from '../failure/classify.ts';

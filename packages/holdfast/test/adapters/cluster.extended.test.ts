@@ -188,7 +188,7 @@ describe.each(KINDS)('$name', ({ name, open, prefixes }) => {
     expect(await one.client.send({ name: 'TIME', keys: [] })).toHaveLength(2);
   });
 
-  // With GLIDE a subscription took more than five seconds to come back in one of ten runs: docs/stack/adapters.md
+  // With GLIDE a subscription took more than five seconds to come back in one of ten runs
   // says so.
   test('keeps sharded subscriptions through a slot migration, a manual failover and a master crash', async ({
     skip,

@@ -1,6 +1,14 @@
 /**
  * Runs the marketplace on its own server: every locking strategy under every load, and the last load again
  * over a simulated network. It never uses REDIS_URL, since it deletes all data before each cell.
+ *
+ * The sellers share one process and the buyers another, and each trader has its own connection and Holdfast
+ * instance. Every technique gets new processes, which warm up for up to 5 s. They then run two lighter loads,
+ * and five sellers with five buyers twice: on loopback, and through a proxy that simulates a network.
+ *
+ * In JSON, `cells` and `failures` hold the rows on loopback, and `network.cells` and `network.failures` those
+ * over the network, each with its `roundTripMs`. `expectations` covers only loopback: three of the book's
+ * claims, and six comparisons of Holdfast with the polling lock.
  */
 import { availableParallelism } from 'node:os';
 import { runCell } from './cell.ts';

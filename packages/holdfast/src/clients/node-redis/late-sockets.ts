@@ -2,6 +2,8 @@
  * Before 6.4, node-redis does not close a socket that is still connecting when its client ends, and that
  * socket keeps the process alive. A slot lookup provokes this: it ends the old primary's client, which may be
  * reconnecting, and starts one for the new primary, which the user may end at any time.
+ *
+ * A failover can still leave an idle socket open, but that one does not delay the exit.
  */
 import { type NodeRedisConnection, quietly } from './node-redis-link.ts';
 

@@ -7,6 +7,9 @@
 --                  setting the expiry.
 --   KEY_LEGACY     Stored as minus the last token, and also 26 hours. An old process may hold a lease, or
 --                  the clock has not passed the last token.
+-- With a recent token on a key that has minutes left, an old script could grant a lease of a day, which would
+-- vanish with the key. It would continue from a token of a future hour, so tokens would go back after a loss
+-- of data.
 
 -- Returns what a script knows about the key. Every function of the read-write parts takes this as `lock`, and
 -- keeps it up to date. `scores` starts with those of #weight, #token and #last.
