@@ -138,7 +138,7 @@ describe('deploying twice', () => {
   });
 });
 
-describe('stopping and switching', () => {
+describe('stopping and switching', { tags: ['nightly'] }, () => {
   const TAKEN_MS = 2_000;
   const CLI = fileURLToPath(new URL('packages/cli/bin/holdfast.js', ROOT));
   const pool = (one: Holdfast) => one.semaphore('job', { limit: 1, slots: true });
