@@ -64,11 +64,9 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
   const [a, b] = [plain(left), plain(right)];
   const isEqual = op === '==';
   const equality = isEqual || op === '!=';
-  const turn = (choices: readonly Branch[]) =>
-    isEqual ? choices : choices.map((one) => ({ ...one, yes: !one.yes }));
 
   const error = [left, right].find((one) => one.is === 'error');
-  if (error?.is === 'error' && equality) return turn([errorIs(error, error === left ? b : a)]);
+  if (error?.is === 'error' && equality) return forOperator(op, [errorIs(error, error === left ? b : a)]);
   const all: Value = { is: 'text', parts: [a, b] };
   const stored = storedIn(all);
   const [read, operand] = a.is === 'stored' ? [a, b] : [b, a];
@@ -77,57 +75,82 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
     const whenPresent = equality ? isOff !== isEqual : op.startsWith(read === a ? '>' : '<');
     return both((yes) => existence(read, yes === whenPresent));
   }
-  const withZero = [a, b].some((one) => number(one) === 0) && ![a, b].some((one) => 'subtracted' in one);
   const ordering = op in OPPOSITE;
   // A token may contain the time. Only an ordering lets the clock decide.
   if (stored !== undefined && ordering && contains(all, 'clock'))
     return both(() => ({ event: { what: 'clock', key: stored } }));
   if (stored !== undefined && ordering)
     return both((yes) => ({
-      event: { what: 'limit', key: stored, same: yes, above: isAbove(op, a, b, yes), withZero },
+      event: {
+        what: 'limit',
+        key: stored,
+        same: yes,
+        above: isAbove(op, a, b, yes),
+        withZero: isWithZero(a, b),
+      },
     }));
   const [timed, limit] = a.is === 'remaining' ? [a, b] : [b, a];
   if (timed.is === 'remaining') return remaining(timed, timed === a ? op : (OPPOSITE[op] ?? op), limit);
-  if (contains(all, 'count')) {
-    const counted = [a, b]
-      .flatMap((one) => (one.is === 'text' ? one.parts : [one]))
-      .find(({ is }) => is === 'count');
-    const first = [a, b].some((one) => one.is === 'constant' && one.value === 1) && equality;
-    if (counted?.is === 'count' && !first)
-      return both((yes) => ({
-        event: {
-          what: 'limit',
-          key: counted.key,
-          same: yes,
-          taken: isTaken(op, a, b, yes),
-          above: isAbove(op, a, b, yes),
-          withZero,
-        },
-      }));
-    // INCR replies 1 if the key did not exist.
-    return counted?.is === 'count'
-      ? turn(both((yes) => existence({ is: 'stored', key: counted.key }, !yes)))
-      : both();
-  }
-  if (!equality) {
-    if (op === 'in' && b.is === 'list' && b.items.length > 0)
-      return [{ yes: truth(a) ?? true }, ...(truth(a) === undefined ? [{ yes: false }] : [])];
-    const [x, y] = [number(a), number(b)];
-    // `ttl > 0` says the same as `if (ttl)`.
-    if (a.is === 'unknown' && DURATION.test(a.name) && /^(> 0|<= 0|>= 1|< 1)$/.test(`${op} ${y}`))
-      return assume(a.name).map((one) => ({ ...one, yes: one.yes === op.startsWith('>') }));
-    if (x === undefined || y === undefined) return both();
-    return [
-      { yes: op === '<' ? x < y : op === '>' ? x > y : op === '<=' ? x <= y : op === '>=' ? x >= y : true },
-    ];
-  }
+  if (contains(all, 'count')) return compareCount(op, a, b);
+  if (!equality) return compareOrder(op, a, b);
   const known = same(a, b);
-  if (known !== undefined) return turn([{ yes: known }]);
+  if (known !== undefined) return forOperator(op, [{ yes: known }]);
   if (stored !== undefined) {
-    if (operand.is === 'constant' && !operand.value) return turn(both());
-    return turn(both((yes) => ({ event: { what: 'compare', key: stored, same: yes } })));
+    if (operand.is === 'constant' && !operand.value) return forOperator(op, both());
+    return forOperator(
+      op,
+      both((yes) => ({ event: { what: 'compare', key: stored, same: yes } })),
+    );
   }
-  return turn(assume(`${identity(a)} = ${identity(b)}`));
+  return forOperator(op, assume(`${identity(a)} = ${identity(b)}`));
+}
+
+/** Takes the branches of `==`, and swaps them for `!=`. */
+function forOperator(op: string, ifEqual: readonly Branch[]): readonly Branch[] {
+  return op === '==' ? ifEqual : ifEqual.map((one) => ({ ...one, yes: !one.yes }));
+}
+
+const isWithZero = (...operands: readonly Value[]): boolean =>
+  operands.some((one) => number(one) === 0) && !operands.some((one) => 'subtracted' in one);
+
+/** One operand contains a count that Redis has returned. */
+function compareCount(op: string, a: Value, b: Value): readonly Branch[] {
+  const counted = [a, b]
+    .flatMap((one) => (one.is === 'text' ? one.parts : [one]))
+    .find(({ is }) => is === 'count');
+  const first = [a, b].some((one) => one.is === 'constant' && one.value === 1) && /^[=!]=$/.test(op);
+  if (counted?.is === 'count' && !first)
+    return both((yes) => ({
+      event: {
+        what: 'limit',
+        key: counted.key,
+        same: yes,
+        taken: isTaken(op, a, b, yes),
+        above: isAbove(op, a, b, yes),
+        withZero: isWithZero(a, b),
+      },
+    }));
+  // INCR replies 1 if the key did not exist.
+  return counted?.is === 'count'
+    ? forOperator(
+        op,
+        both((yes) => existence({ is: 'stored', key: counted.key }, !yes)),
+      )
+    : both();
+}
+
+/** An ordering or a membership test that says nothing about a key. */
+function compareOrder(op: string, a: Value, b: Value): readonly Branch[] {
+  if (op === 'in' && b.is === 'list' && b.items.length > 0)
+    return [{ yes: truth(a) ?? true }, ...(truth(a) === undefined ? [{ yes: false }] : [])];
+  const [x, y] = [number(a), number(b)];
+  // `ttl > 0` says the same as `if (ttl)`.
+  if (a.is === 'unknown' && DURATION.test(a.name) && /^(> 0|<= 0|>= 1|< 1)$/.test(`${op} ${y}`))
+    return assume(a.name).map((one) => ({ ...one, yes: one.yes === op.startsWith('>') }));
+  if (x === undefined || y === undefined) return both();
+  return [
+    { yes: op === '<' ? x < y : op === '>' ? x > y : op === '<=' ? x <= y : op === '>=' ? x >= y : true },
+  ];
 }
 
 /**

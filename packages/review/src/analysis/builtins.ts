@@ -30,9 +30,12 @@ export function isLogging(name: string, of: Value | undefined): boolean {
   return LOGGING.test(name) || isLogger(of);
 }
 
+const qualified = (name: string, of: Value | undefined): string =>
+  of?.is === 'unknown' ? `${of.name}.${name}` : name;
+
 export function known(name: string, of: Value | undefined, args: readonly Arg[]): Value | undefined {
   const values = args.map(({ value }) => value);
-  const whole = of?.is === 'unknown' ? `${of.name}.${name}` : name;
+  const whole = qualified(name, of);
   const length = lengthOf(name, of ?? values[0] ?? NULL);
   if (length !== undefined) return length;
   if (/^Object\.(keys|values)$/.test(whole) && values[0]?.is === 'unknown' && values[0].membersOf)
@@ -56,14 +59,8 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
   if (/^(de)?serialize$/.test(name)) return values[0];
   if (of?.is === 'unknown' && of.name === 'context') return unknown('ctx');
   if (RANDOM.test(whole) && !values.some((one) => one.is === 'function')) return { is: 'random' };
-  if (/monotonic|perf_counter|performance/.test(whole)) return unknown('a time');
-  if (TIME.test(name) || TIME.test(whole))
-    if (values.length === 0 || /time|now/i.test(name)) return clockUnless(of);
-  if (whole === 'time.Duration' && values[0]?.is === 'constant') return values[0];
-  if (/^(of|from)(nanos|millis|milliseconds|seconds|minutes|hours|days)$/i.test(name)) {
-    const duration = `${whole}(${identity(values[0] ?? NULL)})`;
-    return values[0]?.is === 'constant' ? { ...values[0], duration } : unknown(duration);
-  }
+  const time = timeOf(name, of, values);
+  if (time !== undefined) return time;
   // `queue.add('job', { … })` is not arithmetic.
   if (
     /^add$/i.test(name) &&
@@ -74,10 +71,28 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
   const formatted = format(name, of, values);
   if (formatted !== undefined) return formatted;
   const lowerName = name.replace(/Async$/, '').toLowerCase();
-  if (CONVERSIONS.has(lowerName)) return converted(of, values);
+  return CONVERSIONS.has(lowerName) ? converted(of, values) : derived(name, of, values);
+}
+
+/** A reading of a clock, or a duration. */
+function timeOf(name: string, of: Value | undefined, values: readonly Value[]): Value | undefined {
+  const whole = qualified(name, of);
+  if (/monotonic|perf_counter|performance/.test(whole)) return unknown('a time');
+  if (TIME.test(name) || TIME.test(whole))
+    if (values.length === 0 || /time|now/i.test(name)) return clockUnless(of);
+  if (whole === 'time.Duration' && values[0]?.is === 'constant') return values[0];
+  if (/^(of|from)(nanos|millis|milliseconds|seconds|minutes|hours|days)$/i.test(name)) {
+    const duration = `${whole}(${identity(values[0] ?? NULL)})`;
+    return values[0]?.is === 'constant' ? { ...values[0], duration } : unknown(duration);
+  }
+  return undefined;
+}
+
+/** What is computed from a random value or a time is one too. */
+function derived(name: string, of: Value | undefined, values: readonly Value[]): Value | undefined {
   // Other calls that receive a token or a time may be the protected work.
   const inputs =
-    /hash|md5|sha|hex|base64|encode|format|str|token|time|date|marshal/i.test(whole) ||
+    /hash|md5|sha|hex|base64|encode|format|str|token|time|date|marshal/i.test(qualified(name, of)) ||
     (of === undefined && values.length === 1 && values[0]?.is === 'clock')
       ? values
       : [];

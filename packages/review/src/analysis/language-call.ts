@@ -15,6 +15,9 @@ import { runWork } from './work.ts';
 
 const WAITS =
   /^(u?sleep|nanosleep|delay|wait|pause|backoff|setTimeout|Sleep|After|sleepUninterruptibly|parkNanos|SpinWait)(Async|For)?$/i;
+/** Methods that pass their receiver, or what it holds, to a callback. */
+const CHAINS =
+  /^(then|thenApply|thenAccept|thenCompose|map|flatMap|let|also|run|tap|ContinueWith|andThen|with|use|apply|subscribe|ifPresent|yield_self)$/;
 
 export function languageCall(
   interpreter: Interpreter,
@@ -44,18 +47,8 @@ export function languageCall(
         scope,
       ),
     );
-  if (of?.is === 'stored' && first !== undefined && /^(starts|ends)_?with\??$/i.test(name))
-    return decided(interpreter, compare('==', of, first) ?? [], line, state, scope);
-  const pair = compared(name, of, args);
+  const pair = comparedBy(name, of, args);
   if (pair !== undefined) return decided(interpreter, compare('==', ...pair) ?? [], line, state, scope);
-  if (name === 'Is' && args[0]?.value.is === 'error')
-    return decided(
-      interpreter,
-      compare('==', args[0].value, args[1]?.value ?? NULL) ?? [],
-      line,
-      state,
-      scope,
-    );
   const is = presence(name, of, args);
   if (is !== undefined) {
     const choices = decide(is.of);
@@ -69,48 +62,49 @@ export function languageCall(
     const subject = call.args[0]?.value ?? call.of;
     return withMissingClient(interpreter, outcomes, { subject, missing: !is.when }, scope);
   }
-  const reads =
+  const reply = unpackedReply(name, of, first);
+  if (reply !== undefined) return on(reply);
+  const callback = args.find(({ value }) => value.is === 'function')?.value;
+  if (of !== undefined && callback !== undefined && CHAINS.test(name)) {
+    const value = name === 'map' && of.is === 'list' ? (of.items[0] ?? unknown('item')) : of;
+    return invokeValue(interpreter, callback, [{ value }], state, scope, line);
+  }
+  if (WAITS.test(name) && callback === undefined)
+    return on(unknown('waited'), interpreter.note(state, scope, line, 'wait', ''));
+  const value = known(name, of, args);
+  if (value !== undefined && callback === undefined) return on(value);
+  if (call.makes && /Error$/.test(name) && /script$/.test(scope.unit.language)) return on({ is: 'error' });
+  if (call.makes && callback === undefined) return on({ is: 'made', name, args, line });
+  return runWork(interpreter, call, of, args, state, scope);
+}
+
+/** The operands, if the call tests them for equality. */
+function comparedBy(
+  name: string,
+  of: Value | undefined,
+  args: readonly Arg[],
+): readonly [Value, Value] | undefined {
+  const [first, second = NULL] = args.map(({ value }) => value);
+  if (of?.is === 'stored' && first !== undefined && /^(starts|ends)_?with\??$/i.test(name))
+    return [of, first];
+  return compared(name, of, args) ?? (name === 'Is' && first?.is === 'error' ? [first, second] : undefined);
+}
+
+/** Go: `redis.String(reply)` in redigo, and `reply.Result()` in go-redis. */
+function unpackedReply(name: string, of: Value | undefined, first: Value | undefined): Value | undefined {
+  const isRedigo =
     /^(string|int|int64|bool|values|bytes|uint64)$/i.test(name) &&
     of?.is === 'unknown' &&
     /^redis/.test(of.name);
-  const answer = args[0]?.value;
   // redigo reports a nil reply as an error.
-  if (reads && answer?.is === 'answer')
-    return on(
-      answer.value.is === 'reply' && answer.value.empty && answer.error === NULL
-        ? { ...answer, error: { is: 'error', nil: true } }
-        : answer,
-    );
-  if (of?.is === 'answer') {
-    if (/^(Result|Bool|Int|Int64|Text|Slice)$/.test(name)) return on(of);
-    if (name === 'Val') return on(of.value);
-    if (name === 'Err') return on(of.error);
-  }
-  if (
-    of !== undefined &&
-    /^(then|thenApply|thenAccept|thenCompose|map|flatMap|let|also|run|tap|ContinueWith|andThen|with|use|apply|subscribe|ifPresent|yield_self)$/.test(
-      name,
-    )
-  ) {
-    const fn = args.find(({ value }) => value.is === 'function');
-    if (fn !== undefined)
-      return invokeValue(
-        interpreter,
-        fn.value,
-        [{ value: name === 'map' && of.is === 'list' ? (of.items[0] ?? unknown('item')) : of }],
-        state,
-        scope,
-        line,
-      );
-  }
-  if (WAITS.test(name) && !args.some(({ value }) => value.is === 'function'))
-    return on(unknown('waited'), interpreter.note(state, scope, line, 'wait', ''));
-  const value = known(name, of, args);
-  const functions = args.filter(({ value: one }) => one.is === 'function');
-  if (value !== undefined && functions.length === 0) return on(value);
-  if (call.makes && /Error$/.test(name) && /script$/.test(scope.unit.language)) return on({ is: 'error' });
-  if (call.makes && functions.length === 0) return on({ is: 'made', name, args, line });
-  return runWork(interpreter, call, of, args, state, scope);
+  if (isRedigo && first?.is === 'answer')
+    return first.value.is === 'reply' && first.value.empty && first.error === NULL
+      ? { ...first, error: { is: 'error', nil: true } }
+      : first;
+  if (of?.is !== 'answer') return undefined;
+  if (/^(Result|Bool|Int|Int64|Text|Slice)$/.test(name)) return of;
+  if (name === 'Val') return of.value;
+  return name === 'Err' ? of.error : undefined;
 }
 
 /**

@@ -9,7 +9,7 @@ import { ACQUIRE, LOCK, SEMAPHORE, words } from '../vocabulary.ts';
 import type { Candidate } from './candidates.ts';
 import { isWrapper } from './indirect.ts';
 import type { Site, Sites } from './sites.ts';
-import { evidenceOf, possible, priorityOf, triage } from './triage.ts';
+import { type Evidence, evidenceOf, possible, priorityOf, triage } from './triage.ts';
 
 const idOf = ({ file, line }: Pick<Candidate, 'file' | 'line'>): string => `${file}:${line}`;
 
@@ -36,7 +36,7 @@ export function withCandidates(
   const scripts = candidates.filter(({ source }) => source !== undefined);
   const rest: Untraced[] = [];
   for (const [candidate] of groupBy(candidates, (one) => `${idOf(one)} ${one.pattern}`)) {
-    const { file, line, timeout, pattern, script, call } = candidate;
+    const { file, pattern, script, call } = candidate;
     const senders =
       script === undefined
         ? []
@@ -62,30 +62,7 @@ export function withCandidates(
       senders.map(([, name]) => name),
       scripts,
     );
-    const classification = triage(candidate, evidence, sites);
-    const counts = pattern === 'counter' || pattern === 'collection';
-    const verdict: Verdict = {
-      ...classification,
-      ...(classification.status === 'not-understood' && {
-        priority: priorityOf(evidence, pattern === 'set-nx' ? undefined : site),
-      }),
-      file,
-      line,
-      function: candidate.function,
-      // Some libraries take the client first.
-      key:
-        site && pattern === 'library' && /^\{(\w*client|rdb|redis)\}$/i.test(site.key)
-          ? site.field
-          : (site?.key ?? candidate.key),
-      kind:
-        pattern === 'holder-list' || SEMAPHORE.test(evidence.key) || (counts && !LOCK.test(evidence.key))
-          ? 'semaphore'
-          : 'lock',
-      timeout,
-      violations: [],
-      covers: [],
-    };
-    rest.push({ verdict, site, counts });
+    rest.push(untraced(candidate, evidence, sites));
   }
   return [
     ...verdicts.map((one) => (via.has(one) ? { ...one, via: via.get(one) ?? [] } : one)),
@@ -113,6 +90,36 @@ interface Untraced {
   readonly site: Site | undefined;
   /** It is a counter or a collection. */
   readonly counts: boolean;
+}
+
+/** The verdict on a candidate that the interpreter did not account for. */
+function untraced(candidate: Candidate, evidence: Evidence, sites: Sites): Untraced {
+  const { file, line, timeout, pattern, call } = candidate;
+  const site = sites.of(call);
+  const classification = triage(candidate, evidence, sites);
+  const counts = pattern === 'counter' || pattern === 'collection';
+  const verdict: Verdict = {
+    ...classification,
+    ...(classification.status === 'not-understood' && {
+      priority: priorityOf(evidence, pattern === 'set-nx' ? undefined : site),
+    }),
+    file,
+    line,
+    function: candidate.function,
+    // Some libraries take the client first.
+    key:
+      site && pattern === 'library' && /^\{(\w*client|rdb|redis)\}$/i.test(site.key)
+        ? site.field
+        : (site?.key ?? candidate.key),
+    kind:
+      pattern === 'holder-list' || SEMAPHORE.test(evidence.key) || (counts && !LOCK.test(evidence.key))
+        ? 'semaphore'
+        : 'lock',
+    timeout,
+    violations: [],
+    covers: [],
+  };
+  return { verdict, site, counts };
 }
 
 /**

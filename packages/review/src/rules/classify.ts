@@ -33,8 +33,58 @@ const LIKELY = 3;
 const CERTAIN = 5;
 
 export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classification {
-  const { acquire, holds, won, keys, elsewhere } = lock;
+  const { acquire, keys } = lock;
   if (acquire.library !== undefined) return { status: 'judged', sure: 'certain' };
+  const usage = usageOf(lock);
+  const { key, context, named, released, releasers, otherUse } = usage;
+  if (locationOf(acquire).inWrapper && !LOCK.test(`${key} ${context}`))
+    return notUnderstood('a SET NX wrapper whose callers were not found');
+  if (named === 0 && keys.every((one) => one.includes('{random}')))
+    return notALock('the key is random, so it is never contended');
+  if (!released && semaphores.some(({ initialisers }) => initialisers.includes(locationId(acquire))))
+    return notALock("it marks a semaphore's list of permits as filled");
+
+  const score = scoreOf(lock, usage);
+  if (score >= LIKELY && acquire.mayBeOtherStore)
+    return notUnderstood('it stores an object, so its store may not be Redis');
+  if (score >= LIKELY)
+    return {
+      status: 'judged',
+      sure:
+        score >= CERTAIN && !acquire.racy && !otherUse && (released || releasers.length > 0)
+          ? 'certain'
+          : 'likely',
+    };
+  return classifyDoubtful(lock, usage);
+}
+
+/** How a key is named and used. */
+interface Usage {
+  /** The acquiring function, as words. */
+  readonly name: string;
+  /** The key and its identifiers, as words. */
+  readonly key: string;
+  /** The class and the file, as words. */
+  readonly context: string;
+  /** How many of its names suggest a lock. */
+  readonly named: number;
+  readonly refused: readonly Hold[];
+  /** Some holder releases it. */
+  readonly released: boolean;
+  /** Some holder finishes its work and keeps it. */
+  readonly kept: boolean;
+  /** The other functions that release it, each as words. */
+  readonly releasers: readonly string[];
+  /** The code behaves differently after a refusal. */
+  readonly branches: boolean;
+  /** Its names suggest another use of SET NX. */
+  readonly otherUse: boolean;
+  readonly expires: boolean;
+  readonly handedOver: boolean;
+  readonly overwritten: boolean;
+}
+
+function usageOf({ acquire, holds, won, keys, elsewhere }: Lock): Usage {
   const at = locationOf(acquire);
   const name = words(at.function);
   const key = words(...keys, at.keyName);
@@ -43,16 +93,9 @@ export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classifi
     [key, name, context, acquire.value.is === 'constant' ? words(identity(acquire.value)) : ''].filter(
       (one) => LOCK.test(one) || /acquire/.test(one),
     ).length + Number(takesFirstFreeSlot(acquire));
-  if (at.inWrapper && !LOCK.test(`${key} ${context}`))
-    return notUnderstood('a SET NX wrapper whose callers were not found');
-  if (named === 0 && keys.every((one) => one.includes('{random}')))
-    return notALock('the key is random, so it is never contended');
-
   const refused = holds.filter(({ got }) => got === 'no');
   const completed = won.filter((hold) => !hold.failed && !hold.truncated);
   const released = completed.some(releases);
-  if (!released && semaphores.some(({ initialisers }) => initialisers.includes(locationId(acquire))))
-    return notALock("it marks a semaphore's list of permits as filled");
   const kept = completed.some(
     (hold) => !releases(hold) && !hold.readsKey && hold.works.size > 0 && hold.ends === 'return',
   );
@@ -66,6 +109,27 @@ export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classifi
   const expires = won.some((hold) => hold.acquire.timeout !== 'no' || hold.expires.length > 0);
   const handedOver = won.some((hold) => hold.handedOver.length > 0);
   const overwritten = won.some((hold) => hold.overwritten);
+  return {
+    name,
+    key,
+    context,
+    named,
+    refused,
+    released,
+    kept,
+    releasers,
+    branches,
+    otherUse,
+    expires,
+    handedOver,
+    overwritten,
+  };
+}
+
+/** The evidence for a lock, less the evidence against it. */
+function scoreOf({ acquire, holds, won, elsewhere }: Lock, usage: Usage): number {
+  const { name, key, context, named, otherUse } = usage;
+  const { refused, released, kept, releasers, branches, expires, handedOver, overwritten } = usage;
   const evidence: readonly (readonly [boolean, number])[] = [
     [named > 0, 1],
     [named > 1, 1],
@@ -114,18 +178,13 @@ export function classify(lock: Lock, semaphores: readonly Semaphore[]): Classifi
     [elsewhere.looked && named === 0, -2],
     [!branches, named > 0 ? -1 : -9],
   ];
-  const score = evidence.reduce((sum, [applies, weight]) => sum + (applies ? weight : 0), 0);
-  if (score >= LIKELY && acquire.mayBeOtherStore)
-    return notUnderstood('it stores an object, so its store may not be Redis');
-  if (score >= LIKELY)
-    return {
-      status: 'judged',
-      sure:
-        score >= CERTAIN && !acquire.racy && !otherUse && (released || releasers.length > 0)
-          ? 'certain'
-          : 'likely',
-    };
+  return evidence.reduce((sum, [applies, weight]) => sum + (applies ? weight : 0), 0);
+}
 
+/** With too little evidence for a lock, it is either dismissed or listed as a possible lock. */
+function classifyDoubtful({ acquire, won, keys, elsewhere }: Lock, usage: Usage): Classification {
+  const { name, key, named, otherUse } = usage;
+  const { refused, released, releasers, branches, handedOver, overwritten } = usage;
   const mayBeReleased = released || releasers.length > 0 || handedOver || refused.some(({ waits }) => waits);
   if (otherUse && !mayBeReleased && !LOCK.test(key)) return notALock(OTHER_USE, true);
   if (named > 0) return notUnderstood('it is named like a lock, but is not clearly used as one');
