@@ -234,3 +234,24 @@ end
 `;
   expect(await verdictOn('rb', code)).toBe(verdict);
 });
+
+test.for([
+  ['await requestRates();', 'clear'],
+  ['if (!(await requestRates())) return;', 'fails-open'],
+] as const)('a fallback that follows `%s`: %s', async ([statement, verdict]) => {
+  const code = `export const releaseLock = (token) => redis.eval(${UNLOCK}, 1, 'lock:a', token);
+async function requestRates() {
+  const token = uuid();
+  if (!(${SET})) return false;
+  await jobs.publish(token);
+  return true;
+}
+export async function rates(stale) {
+  try {
+    ${statement}
+    if (stale) return stale;
+  } catch {}
+  return guessRates();
+}`;
+  expect(await verdictOn('js', code)).toBe(verdict);
+});

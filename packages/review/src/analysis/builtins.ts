@@ -1,6 +1,7 @@
 /** Standard library functions that matter to a lock: random values, clocks, strings and conversions. */
 import { withAmount } from './amount.ts';
 import { COLLECTION } from './command.ts';
+import { winnerOf } from './promises.ts';
 import { type Arg, contains, identity, lengthOf, NULL, plain, text, unknown, type Value } from './value.ts';
 
 const RANDOM =
@@ -43,9 +44,7 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
   if (of?.is === 'random') return of;
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);
-  // A command that races a timeout.
-  if (whole === 'Promise.race' && values[0]?.is === 'list')
-    return values[0].items.find(({ is }) => is === 'reply');
+  if (whole === 'Promise.race' && values[0]?.is === 'list') return winnerOf(values[0].items);
   if (name === 'negate') return unknown(`-${identity(values[0] ?? NULL)}`);
   if (/^(Date|moment|dayjs)$/.test(name)) return values[0] ?? { is: 'clock' };
   if (

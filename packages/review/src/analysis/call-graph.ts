@@ -3,7 +3,7 @@
 import type { Candidate } from '../inventory/candidates.ts';
 import { verbOfCall } from '../inventory/patterns.ts';
 import type { Code, Fn, Unit } from '../syntax/code.ts';
-import { keyNameOf, walk } from '../syntax/walk.ts';
+import { bareCalls, keyNameOf, walk } from '../syntax/walk.ts';
 import { ACQUIRE, ADMISSION, LOCK, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
 import { verbOf } from './command.ts';
 import { COMMON_NAME, type SymbolTable } from './symbols.ts';
@@ -136,7 +136,7 @@ export class CallGraph {
       counts: false,
       compares: false,
       size: 0,
-      calls: new Set(),
+      calls: new Set(bareCalls(fn).map(({ name }) => name)),
     };
     const name = words(fn.name, fn.owner?.name);
     const isNamed = LOCK.test(name) || SEMAPHORE.test(name) || /acquire/.test(name);

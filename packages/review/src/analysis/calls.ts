@@ -21,13 +21,13 @@ import { entry } from './operators.ts';
 import { originAfter, riskiest, withOrigin } from './origin.ts';
 import { storeOf } from './other-store.ts';
 import type { Outcome } from './outcome.ts';
+import { settle } from './promises.ts';
 import type { Scope, State } from './scope.ts';
-import { NO_EVENTS, set } from './scope.ts';
+import { NO_EVENTS } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
 import { sendsAsWritten } from './sends-as-written.ts';
 import { markedLanguageCall } from './stops.ts';
 import { familyOf } from './symbols.ts';
-import { successAfterError } from './tries.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from './value.ts';
 import { mentionsOption } from './verbatim.ts';
 import { CALLBACK } from './work.ts';
@@ -161,8 +161,7 @@ function valueCall(invocation: Invocation, callee: Value): Attempt {
   const { interpreter, call, args, state, scope } = invocation;
   const { name, line } = call;
   const first = args[0]?.value ?? NULL;
-  if (callee.is === 'settler')
-    return on(NULL, set(successAfterError(interpreter, first, state, scope, line), callee.slot, first));
+  if (callee.is === 'settler') return on(NULL, settle(interpreter, callee, first, state, scope, line));
   if (callee.is === 'function' && !spellsEval(call)) {
     const bindsThis = /^(call|apply)$/.test(name) && /script$/.test(scope.unit.language);
     const reported =

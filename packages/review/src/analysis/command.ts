@@ -120,13 +120,20 @@ const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   opsforset: { add: 'sadd', remove: 'srem', size: 'scard', members: 'smembers' },
   opsforlist: { remove: 'lrem', size: 'llen' },
-  opsforhash: { increment: 'hincrby', put: 'hset', putifabsent: 'hsetnx', delete: 'hdel', size: 'hlen' },
+  opsforhash: {
+    increment: 'hincrby',
+    put: 'hset',
+    putifabsent: 'hsetnx',
+    delete: 'hdel',
+    remove: 'hdel',
+    size: 'hlen',
+  },
 };
 
 /** The command of a method on `opsForSet()`, `boundSetOps(key)` and the like. */
 export function springVerbOf(operations: string, method: string): string | undefined {
   const kind = operations.toLowerCase().replace(/^bound(\w+)ops$/, 'opsfor$1');
-  const name = method.toLowerCase();
+  const name = method.replace(/AndAwait$/, '').toLowerCase();
   return kind.startsWith('opsfor') ? KINDS[kind]?.[name] : undefined;
 }
 
@@ -138,7 +145,7 @@ export function verbOf(name: string): string | undefined {
 }
 
 function lookUpVerb(name: string): string | undefined {
-  const lowerName = name.replace(/(Async|Ctx|Await)$|[_?]/g, '').toLowerCase();
+  const lowerName = name.replace(/(Async|Ctx|(And)?Await)$|[_?]/g, '').toLowerCase();
   const verb = Object.hasOwn(NAMES, lowerName) ? NAMES[lowerName] : lowerName;
   return verb !== undefined && VERBS.has(verb) ? verb : undefined;
 }

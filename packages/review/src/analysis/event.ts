@@ -13,7 +13,10 @@ export interface Place {
 }
 
 /** The call stack, outermost first. */
-export function callStack({ scope, line }: Place): { readonly scope: Scope; readonly line: number }[] {
+export function callStack({
+  scope,
+  line,
+}: Pick<Place, 'scope' | 'line'>): { readonly scope: Scope; readonly line: number }[] {
   const stack = [{ scope, line }];
   for (let one = scope; one.caller !== undefined; one = one.caller)
     stack.push({ scope: one.caller, line: one.callLine });

@@ -8,8 +8,8 @@ import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import { withMissingClient } from './missing-client.ts';
 import type { Outcome } from './outcome.ts';
+import { runExecutor, settle, withLateRejection } from './promises.ts';
 import type { Scope, State } from './scope.ts';
-import { events, get } from './scope.ts';
 import { type Arg, NULL, unknown, type Value } from './value.ts';
 import { runWork } from './work.ts';
 
@@ -32,6 +32,8 @@ export function languageCall(
   const first = args[0]?.value;
   if (name === 'Promise' && first?.is === 'function')
     return runExecutor(interpreter, first, state, scope, line);
+  if (name === 'then' && of !== undefined && first?.is === 'settler')
+    return on(NULL, settle(interpreter, first, of, state, scope, line));
   if (of !== undefined && /^(filter|sort|compact|flat|flatten)$/.test(name)) return on(of);
   // Flask and Laravel end the request with an exception.
   if (name === 'abort' && of === undefined && /^(python|php)$/.test(scope.unit.language))
@@ -70,7 +72,7 @@ export function languageCall(
     return invokeValue(interpreter, callback, [{ value }], state, scope, line);
   }
   if (WAITS.test(name) && callback === undefined)
-    return on(unknown('waited'), interpreter.note(state, scope, line, 'wait', ''));
+    return on(unknown('waited'), withLateRejection(first, interpreter.note(state, scope, line, 'wait', '')));
   const value = known(name, of, args);
   if (value !== undefined && callback === undefined) return on(value);
   if (call.makes && /Error$/.test(name) && /script$/.test(scope.unit.language)) return on({ is: 'error' });
@@ -105,35 +107,4 @@ function unpackedReply(name: string, of: Value | undefined, first: Value | undef
   if (/^(Result|Bool|Int|Int64|Text|Slice)$/.test(name)) return of;
   if (name === 'Val') return of.value;
   return name === 'Err' ? of.error : undefined;
-}
-
-/**
- * `new Promise((resolve, reject) => …)` evaluates to what `resolve` receives, or throws what `reject`
- * receives.
- */
-function runExecutor(
-  interpreter: Interpreter,
-  executor: Value,
-  state: State,
-  scope: Scope,
-  line: number,
-): Outcome[] {
-  const [resolved, rejected] = [`resolved ${scope.id}:${line}`, `rejected ${scope.id}:${line}`];
-  const settlers = [resolved, rejected].map((slot): Arg => ({ value: { is: 'settler', slot } }));
-  return invokeValue(interpreter, executor, settlers, state, scope, line).map((one) => {
-    const error = get(one.state, rejected);
-    if (error !== undefined) return { ...one, how: 'throw', value: error };
-    const last = events(one.state)
-      .slice(events(state).length)
-      .findLast(({ what }) => what === 'acquire');
-    // A refusal that leaves the promise pending waits for a retry, so the caller does not continue.
-    if (
-      last?.what === 'acquire' &&
-      last.got !== 'yes' &&
-      get(one.state, resolved) === undefined &&
-      one.how === 'on'
-    )
-      return { ...one, how: 'throw', state: { ...one.state, truncated: true } };
-    return one.how === 'on' ? { ...one, value: get(one.state, resolved) ?? unknown('promise') } : one;
-  });
 }

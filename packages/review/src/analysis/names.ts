@@ -66,7 +66,8 @@ export class Names {
     // In Ruby a name may be a call.
     const method =
       scope.unit.language === 'ruby'
-        ? methodOf(this.#interpreter.symbols, scope.class, name, scope)
+        ? (methodOf(this.#interpreter.symbols, scope.class, name, scope) ??
+          this.#interpreter.symbols.function(name, scope.unit))
         : undefined;
     if (method !== undefined)
       return call(this.#interpreter, { is: 'call', name, args: [], line }, state, scope);

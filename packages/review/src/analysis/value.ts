@@ -84,7 +84,7 @@ export type Value =
       readonly scope?: Scope;
     }
   /** `resolve` or `reject` of a promise: a call stores its argument in this variable. */
-  | { readonly is: 'settler'; readonly slot: string }
+  | { readonly is: 'settler'; readonly slot: string; readonly depth: number }
   /** A pipeline or transaction. */
   | { readonly is: 'batch' };
 

@@ -4,12 +4,13 @@ import { isLogging } from './builtins.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import type { Outcome } from './outcome.ts';
+import { afterTimer } from './promises.ts';
 import type { Scope, State } from './scope.ts';
 import { type Arg, identity, plain, unknown, type Value } from './value.ts';
 
 export const CALLBACK = /^(cb|callback|done|next|fn|reject)$/;
 const BESIDE =
-  /^(setInterval|setTimeout|schedule\w*|Timer|Thread|start_new_thread|submit|runAsync|AfterFunc|execute_async|every|launch|async|TimerTask|StartNew|Run|new_thread|fixedRateTimer)$/;
+  /^(setInterval|schedule\w*|Timer|Thread|start_new_thread|submit|runAsync|AfterFunc|execute_async|every|launch|async|TimerTask|StartNew|Run|new_thread|fixedRateTimer)$/;
 
 /** Records the work. Callbacks passed to the call may run during it. */
 export function runWork(
@@ -60,9 +61,10 @@ export function runWork(
         ),
       [{ how: 'on', value: result, state: from }],
     );
-  if (BESIDE.test(name)) {
-    const waits = /^setTimeout$/.test(name) ? interpreter.note(next, scope, line, 'wait', '') : next;
-    return interpreter.aside(waits, run).map((one) => ({ ...one, value: result }));
-  }
+  if (name === 'setTimeout')
+    return interpreter
+      .aside(interpreter.note(next, scope, line, 'wait', ''), run)
+      .map((one) => ({ ...one, value: result, state: afterTimer(next, one.state) }));
+  if (BESIDE.test(name)) return interpreter.aside(next, run).map((one) => ({ ...one, value: result }));
   return run(next);
 }

@@ -62,8 +62,6 @@ export function proceeding(holds: readonly Hold[]): Proceeding | undefined {
   if (errors.length === 0 || ignoresRefusal(holds)) return undefined;
   const won = holds.filter(({ got, failed, truncated }) => got === 'yes' && !failed && !truncated);
   const work = holdersWork(won, holds);
-  const repeats = (hold: Hold, call: Work): boolean =>
-    hold.calls.some((one) => workId(one) === workId(call) || isSameCall(one, call));
   const doesAny = (hold: Hold): boolean => work.some((call) => repeats(hold, call));
   const hold = errors.find(doesAny);
   const last = work.at(-1);
@@ -184,18 +182,53 @@ function holdersWork(won: readonly Hold[], holds: readonly Hold[]): Work[] {
   return business.length > 0 ? business : calls;
 }
 
+const repeats = (hold: Hold, call: Work): boolean =>
+  hold.calls.some((one) => workId(one) === workId(call) || isSameCall(one, call));
+
 function isSameCall(one: Work, other: Work): boolean {
   const written = ({ name, args = [] }: Work): string =>
     `${name} ${args.map(({ value }) => `${identity(value)} ${truth(value)}`)}`;
   return written(one) === written(other);
 }
 
+export const ERROR_NOTES = {
+  proceeds: 'after a Redis error the work may run without the lock; check how the result is used',
+  hides: 'it hides a Redis error, and a caller that could not be traced may then work without the lock',
+};
+
+function mayProceed(holds: readonly Hold[]): boolean {
+  return proceeding(holds) !== undefined && !swallowers(holds).every((error) => needsNoLock(error, holds));
+}
+
+/** Refused callers also do what it does after the error, and no holder does it before a release. */
+function needsNoLock(error: Hold, holds: readonly Hold[]): boolean {
+  const won = holds.filter(({ got, failed }) => got === 'yes' && !failed);
+  return holdersWork(won, holds)
+    .filter((call) => repeats(error, call))
+    .every(
+      (call) =>
+        finalRefusals(holds).some((hold) => repeats(hold, call)) &&
+        !won.some((hold) => releases(hold) && repeats(hold, call)),
+    );
+}
+
+/** `catch { return work() }`, where too many paths were merged to prove that only holders may call it. */
+function mayRunCallback(holds: readonly Hold[]): boolean {
+  const runs = ({ calls }: Hold, name: string): boolean => calls.some((call) => call.name === name);
+  const isOnlyForHolders = (name: string): boolean =>
+    holds.some((hold) => hold.got === 'yes' && runs(hold, name)) &&
+    !holds.some((hold) => hold.got === 'no' && !hold.failed && runs(hold, name));
+  return swallowers(holds).some(
+    (error) =>
+      error.shallow && error.entry.parameters.some(({ name }) => runs(error, name) && isOnlyForHolders(name)),
+  );
+}
+
 /** The doubt about an error whose consequences could not be traced. */
 export function noteOnError(holds: readonly Hold[], mayBeIgnored: MayBeIgnored): string | undefined {
   if (losesReply(holds)) return undefined;
   const contexts = groupBy(holds, ({ entry }) => entry);
-  if (contexts.some((own) => proceeding(own) !== undefined))
-    return 'after a Redis error the work may run without the lock; check how the result is used';
+  if (contexts.some((own) => mayProceed(own) || mayRunCallback(own))) return ERROR_NOTES.proceeds;
   const traced = new Set(holds.flatMap(({ acquire }) => framesOf(acquire)));
   const called = new Set(
     holds.flatMap(({ acquire }) => callStack(acquire).flatMap(({ scope }) => (scope.caller ? scope.fn : []))),
@@ -215,7 +248,5 @@ export function noteOnError(holds: readonly Hold[], mayBeIgnored: MayBeIgnored):
       );
     return (!called.has(entry) && !errors.every(isLikeRefusal)) || mayBeIgnored(entry, traced);
   };
-  return contexts.some(isOpen)
-    ? 'it hides a Redis error, and a caller that could not be traced may then work without the lock'
-    : undefined;
+  return contexts.some(isOpen) ? ERROR_NOTES.hides : undefined;
 }

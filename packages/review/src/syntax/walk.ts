@@ -1,9 +1,22 @@
-import type { Call, Code, Language } from './code.ts';
+import type { Call, Code, Fn, Language } from './code.ts';
 
 /** Pre-order traversal, including nested functions. */
 export function walk(code: Code, visit: (code: Code) => void): void {
   visit(code);
   for (const part of parts(code)) walk(part, visit);
+}
+
+/** Ruby calls a method without arguments by its name alone, so any name but a local variable's may be a call. */
+export function bareCalls({ unit, parameters, body }: Fn): Extract<Code, { is: 'name' }>[] {
+  if (unit.language !== 'ruby') return [];
+  const locals = new Set(parameters.map(({ name }) => name));
+  const calls: Extract<Code, { is: 'name' }>[] = [];
+  walk(body, (code) => {
+    if (code.is === 'assign' && code.target.is === 'name') locals.add(code.target.name);
+    if (code.is === 'function') for (const { name } of code.fn.parameters) locals.add(name);
+    if (code.is === 'name' && !locals.has(code.name)) calls.push(code);
+  });
+  return calls;
 }
 
 /** Whether it defines a function, as a decorator does. */

@@ -1,0 +1,17 @@
+/** Reviews a project that a test gives as text. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Scan, scan } from '../src/scan.ts';
+
+export const UNLOCK = `"if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"`;
+
+export async function scanFiles(files: Readonly<Record<string, string>>): Promise<Scan> {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-project-'));
+  try {
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+    return await scan([folder]);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
