@@ -1,7 +1,7 @@
 /** Options of `holdfast review`. */
 
 import { writeFile } from 'node:fs/promises';
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Option } from 'commander';
 import { UsageError } from './files/find.ts';
 import type { Finding } from './finding.ts';
 import { doubtsOf, inventoryWithChecks, messageOf, placeOf } from './report/doubts.ts';
@@ -10,6 +10,7 @@ import { sarif } from './report/sarif.ts';
 import { caveats, printable, skippedFolders, summary } from './report/summary.ts';
 import { terminal, terminalInventory } from './report/terminal.ts';
 import { columnsOf, pathColumnsOf, wrapped } from './report/wrap.ts';
+import type { Confidence } from './rules/fault.ts';
 import { type Progress, type Scan, scan } from './scan.ts';
 
 interface Options {
@@ -17,6 +18,7 @@ interface Options {
   readonly sarif?: true;
   readonly html?: string;
   readonly exitCode?: true;
+  readonly failOn?: Confidence;
   readonly inventory?: true;
   readonly includeTests?: true;
   readonly exclude?: readonly string[];
@@ -25,18 +27,19 @@ interface Options {
 const HELP_FOOTER = `
 Examples:
   holdfast review
-  holdfast review src --exit-code
+  holdfast review src --fail-on certain
   holdfast review --inventory --exclude legacy --exclude '*.gen.ts'
   holdfast review --json | jq -r '.[] | "\\(.file):\\(.line) \\(.fault)"'
   holdfast review --sarif > locks.sarif
   holdfast review --html locks.html
 
-To silence a finding or a possible lock, add a comment with a reason on or above
-its line:
+To silence a finding or a doubt, add a comment with a reason on or above its
+line. Name the bug, or possible-lock, note, unknown-timeout or unread:
   # holdfast-ignore no-owner: only one process ever runs this
   # holdfast-ignore possible-lock: it deduplicates webhooks
 
-Exit codes: 0 success, 1 findings (with --exit-code), 64 usage error.`;
+Exit codes: 0 success, 1 findings (with --fail-on or --exit-code),
+64 usage error.`;
 
 const USAGE = 64;
 const SOFTWARE = 70;
@@ -58,7 +61,13 @@ export async function main(words: readonly string[]): Promise<number> {
       (glob: string, before: readonly string[] = []) => [...before, glob],
     )
     .option('--include-tests', 'include findings in tests and examples')
-    .option('--exit-code', 'exit with 1 if there are findings')
+    .addOption(
+      new Option('--fail-on <level>', 'exit with 1 if a finding is at least this sure').choices([
+        'certain',
+        'likely',
+      ]),
+    )
+    .option('--exit-code', 'the same as --fail-on likely')
     .helpOption('-h, --help', 'show this help')
     .addHelpText('after', HELP_FOOTER)
     .exitOverride()
@@ -100,7 +109,12 @@ async function run(paths: readonly string[], options: Options): Promise<number> 
   if (options.json)
     for (const doubt of doubtsOf(done))
       if (!options.inventory || doubt.kind === 'unread') warn(`${placeOf(doubt)}: ${messageOf(doubt)}`);
-  return options.exitCode && done.findings.length > 0 ? 1 : 0;
+  return failsBuild(done, options) ? 1 : 0;
+}
+
+function failsBuild({ findings }: Scan, { failOn, exitCode }: Options): boolean {
+  const level = failOn ?? (exitCode && 'likely');
+  return findings.some(({ sure }) => level === 'likely' || sure === level);
 }
 
 function plain({ file, line, fault, sure, key, title, why, fix, shown, context }: Finding): Finding {

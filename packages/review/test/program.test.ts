@@ -243,3 +243,27 @@ test.for([[], ['--inventory'], ['--json']])('piped output keeps each path on one
   expect(lines.join()).toMatch(/bug\.py.*doubt\.py/);
   for (const line of lines) expect(line).toContain(`deep/${'far away/'.repeat(29)}far away`);
 });
+
+test('--fail-on sets the findings that fail the build, and the others are still printed', async () => {
+  const path = mkdtempSync(join(folder, 'fail-on-'));
+  const racy = BLIND.replace(
+    /if not r.set.*\n.*/,
+    'if r.get("nightly:lock"):\n        return\n    r.set("nightly:lock", "1", ex=60)',
+  );
+  writeFileSync(join(path, 'racy.py'), racy);
+  expect(await review(path, '--fail-on', 'certain')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('likely'),
+  });
+  expect((await review(path, '--fail-on', 'likely')).code).toBe(1);
+  expect((await review(path, '--fail-on', 'certain', '--exit-code')).code).toBe(0);
+  writeFileSync(join(path, 'blind.py'), BLIND.replaceAll('nightly', 'weekly'));
+  expect((await review(path, '--fail-on', 'certain', '--json')).code).toBe(1);
+});
+
+test('--fail-on rejects an unknown level', async () => {
+  expect(await review('--fail-on', 'possible')).toMatchObject({
+    code: 64,
+    stderr: expect.stringContaining('certain, likely'),
+  });
+});
