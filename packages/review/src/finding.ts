@@ -44,7 +44,7 @@ export interface InventoryEntry {
   readonly reason?: string;
   /** For a possible lock. */
   readonly priority?: Priority;
-  /** The reason in the `holdfast-ignore` comment of a possible lock. */
+  /** The reason in the `holdfast-ignore` comment of a possible lock, a note or an unknown timeout. */
   readonly silenced?: string;
   /** A caveat about a judged lock. */
   readonly note?: string;

@@ -11,6 +11,7 @@ import { type Project, SymbolTable } from './analysis/symbols.ts';
 import { isTestFunction } from './files/context.ts';
 import type { Source } from './files/load.ts';
 import { candidatesIn, scriptCandidate, textCandidates } from './inventory/candidates.ts';
+import { withEndlessFlags } from './inventory/flags.ts';
 import { indirectCandidates } from './inventory/indirect.ts';
 import { withCandidates } from './inventory/inventory.ts';
 import { scriptsIn } from './inventory/scripts.ts';
@@ -83,7 +84,7 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     ),
   ];
   return [
-    ...withCandidates(verdicts, all, scriptSites, sites),
+    ...withEndlessFlags(withCandidates(verdicts, all, scriptSites, sites), sites, symbols),
     ...[...interpreter.oversized].map(oversizedValue),
   ];
 }

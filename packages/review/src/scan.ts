@@ -18,6 +18,7 @@ import type { Verdict } from './rules/judge.ts';
 import type { Violation } from './rules/rule.ts';
 import { RULES } from './rules/rules.ts';
 import { ttlOf } from './rules/ttl.ts';
+import { commentsOnEntry, commentsOnUnread, type DoubtComment } from './silenced-doubts.ts';
 import { REDIS } from './vocabulary.ts';
 
 export interface Scan {
@@ -26,6 +27,7 @@ export interface Scan {
   readonly inTests: readonly DetailedFinding[];
   readonly includeTests: boolean;
   readonly silenced: readonly DetailedFinding[];
+  readonly silencedDoubts: readonly DoubtComment[];
   readonly inventory: readonly InventoryEntry[];
   readonly files: number;
   readonly lines: number;
@@ -38,7 +40,7 @@ export interface Scan {
   readonly vendored: readonly string[];
   /** The other folders that were skipped, by reason. */
   readonly unlisted: ReadonlyMap<Unlisted, readonly string[]>;
-  /** Comments that would silence a finding if they gave a reason. */
+  /** Comments that would silence a finding or a doubt if they gave a reason. */
   readonly missingReasons: readonly string[];
 }
 
@@ -85,21 +87,23 @@ export async function scan(
     else (source.context && !includeTests ? inTests : findings).push(shown);
     if (silence?.reason === '') missingReasons.push(`${found.file}:${found.line}`);
   }
+  const comments = await commentsOnUnread(unreadLines);
   const inventory = verdicts.map((verdict): InventoryEntry => {
     const source = byPath.get(verdict.file) as Source;
-    const silence =
-      verdict.status === 'not-understood'
-        ? silenceOf(source.text.split('\n'), verdict.line, 'possible-lock')
-        : undefined;
-    if (silence?.reason === '') missingReasons.push(`${verdict.file}:${verdict.line}`);
-    return { ...entryOf(verdict, source), ...(silence?.reason && { silenced: silence.reason }) };
+    const entry = entryOf(verdict, source);
+    const own = commentsOnEntry(entry, source.text);
+    comments.push(...own);
+    const reason = own.find((one) => one.reason)?.reason;
+    return { ...entry, ...(reason && { silenced: reason }) };
   });
+  for (const { file, line, reason } of comments) if (reason === '') missingReasons.push(`${file}:${line}`);
   const broken = sources.filter((source) => source.brokenLines.length > 0).map(({ path }) => path);
   return {
     findings,
     inTests,
     includeTests,
     silenced,
+    silencedDoubts: comments.filter(({ reason }) => reason),
     inventory,
     files: files.length,
     lines,

@@ -19,6 +19,9 @@ export const SEMAPHORE = /semaphor|\bsem\b|semname|\bpermits?\b|\bslots?\b|concu
 /** A flag that marks work in progress: weaker evidence than `LOCK`. */
 export const BUSY =
   /\b(running|processing|busy|in progress|inflight|(sync|import|export|rebuild|refresh|reindex|migrat)ing|owner|guard|claim|hold)\b/;
+/** Like `BUSY`, but without the words that also describe lasting data, such as an owner. */
+export const IN_PROGRESS =
+  /\b(running|processing|busy|ongoing|in ?(progress|flight)|(sync|import|export|rebuild|refresh|reindex|migrat)ing)\b/;
 export const ACQUIRE =
   /\b(ac?quire|obtain|take|enter|claim|grab|reserve|hold|begin|start|checkout)|^(try ?|get |do |with )?lock/;
 export const RELEASE =

@@ -1,8 +1,10 @@
 /**
- * Comments that silence a finding or a possible lock, on its line or above it: `holdfast-ignore blind-delete:
+ * Comments that silence a finding or a doubt, on its line or above it: `holdfast-ignore blind-delete:
  * the job is short`.
  */
 import type { Fault } from '../rules/fault.ts';
+
+export type DoubtName = 'possible-lock' | 'note' | 'unknown-timeout' | 'unread';
 
 export interface Silence {
   /** Empty if no reason was given, in which case nothing is silenced. */
@@ -16,7 +18,7 @@ const POSSIBLE_LOCK = /holdfast-ignore(?:[\s:]+(?:possible-lock|not-understood)\
 export function silenceOf(
   lines: readonly string[],
   line: number,
-  rule: Fault | 'possible-lock',
+  rule: Fault | DoubtName,
 ): Silence | undefined {
   for (let at = line; at >= 1; at--) {
     const text = lines[at - 1] ?? '';

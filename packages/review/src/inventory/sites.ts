@@ -8,15 +8,22 @@ import { pattern } from '../analysis/value.ts';
 import { push } from '../multimap.ts';
 import { hasLiteral } from '../rules/hold.ts';
 import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
-import { namesIn, parts, walk } from '../syntax/walk.ts';
+import { bareCalls, namesIn, parts, walk } from '../syntax/walk.ts';
 import { REMOVE, words } from '../vocabulary.ts';
 import { keyText, type Resolve } from './keys.ts';
 import { RAW, verbOfCall } from './patterns.ts';
 
-export interface Site {
+/** A call, with or without arguments. */
+export interface Use {
+  /** The function that makes the call. */
+  readonly fn: Fn;
+  readonly line: number;
+  readonly reply: 'tested' | 'returned' | 'ignored';
+}
+
+export interface Site extends Use {
   readonly call: Call;
   readonly file: string;
-  readonly fn: Fn;
   /** The command, or else the method's name, as words. */
   readonly verb: string;
   readonly key: string;
@@ -27,7 +34,6 @@ export interface Site {
   readonly keyIsParameter: boolean;
   /** The receiver is a collection in this process. */
   readonly isLocal: boolean;
-  readonly reply: 'tested' | 'returned' | 'ignored';
   /** The reply is compared with a limit, or with 1. */
   readonly limited: boolean;
   /** The calls in the same function. */
@@ -38,6 +44,7 @@ export class Sites {
   readonly all: Site[] = [];
   readonly #byCall = new Map<Call, Site>();
   readonly #byName = new Map<string, Site[]>();
+  readonly #uses = new Map<string, Use[]>();
   readonly #removalsByKey = new Map<string, Site[]>();
   readonly #byKey = new Map<string, Site[]>();
   /** The names of the functions whose result is compared with a limit. */
@@ -47,7 +54,7 @@ export class Sites {
     for (const unit of units) {
       const top: Fn = { name: '', parameters: [], body: unit.top, line: 1, unit, decorators: [] };
       for (const fn of [...unit.functions, ...unit.nested, top])
-        for (const site of sitesIn(fn, symbols, this.#compared))
+        for (const site of sitesIn(fn, symbols, this.#compared, this.#uses))
           if (!this.#byCall.has(site.call)) this.#add(site);
     }
   }
@@ -68,6 +75,11 @@ export class Sites {
   /** By name alone. */
   callersOf(fn: Fn): readonly Site[] {
     return (this.#byName.get(fn.name) ?? []).filter((site) => site.fn !== fn);
+  }
+
+  /** Like `callersOf`, but includes the calls without arguments. */
+  usesOf(fn: Fn): readonly Use[] {
+    return (this.#uses.get(fn.name) ?? []).filter((use) => use.fn !== fn);
   }
 
   onKey(place: Pick<Site, 'file' | 'key'>): readonly Site[] {
@@ -117,8 +129,8 @@ export function isRemoval({ verb, call }: Site): boolean {
   return REMOVE.test(verb) || (isNegative && call.args.length > 1);
 }
 
-/** Also adds to `compared`, since a call without arguments is no site. */
-function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>): Site[] {
+/** Also adds to `compared` and `uses`, since a call without arguments is no site. */
+function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>, uses: Map<string, Use[]>): Site[] {
   const { unit } = fn;
   const nodes: Code[] = [];
   const collect = (code: Code): void => {
@@ -160,19 +172,20 @@ function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>): Site[] {
         (isParameter(name) ? undefined : (fn.owner?.fields.get(name) ?? symbols.constant(name, unit)?.code))
       );
     };
-  const replyOf = (call: Call): Site['reply'] =>
-    tested.has(call) || call.args.at(-1)?.value.is === 'function'
+  const replyOf = (call: Code): Site['reply'] =>
+    tested.has(call) || (call.is === 'call' && call.args.at(-1)?.value.is === 'function')
       ? 'tested'
       : returned.has(call)
         ? 'returned'
         : 'ignored';
   const calls = nodes.filter((code) => code.is === 'call');
+  for (const call of [...calls, ...bareCalls(fn)])
+    push(uses, call.name, { fn, line: call.line, reply: replyOf(call) });
   const siblings: Site[] = [];
   for (const call of calls) {
     if (limited.has(call)) compared.add(call.name);
     const command = verbOfCall(call, call.name);
-    const [key, field] =
-      call.spells?.operands ?? operandsOf(call, command !== undefined && RAW.test(call.name));
+    const [key, field] = operandsOf(call);
     if (key === undefined || call.makes) continue;
     const resolve = resolver(call.line);
     const receiver = call.of && 'name' in call.of && call.of.is !== 'call' ? call.of.name : '';
@@ -184,6 +197,7 @@ function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>): Site[] {
       call,
       file: unit.path,
       fn,
+      line: call.line,
       verb: command ?? words(call.name),
       key: keyText(key, resolve),
       keyName:
@@ -205,7 +219,10 @@ function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>): Site[] {
 }
 
 /** The arguments from the key on: without a context, a connection or the command's name. */
-function operandsOf({ args }: Call, isRaw: boolean): Code[] {
+export function operandsOf(call: Call): readonly Code[] {
+  const { name, args, spells } = call;
+  if (spells !== undefined) return spells.operands;
+  const isRaw = RAW.test(name) && verbOfCall(call, name) !== undefined;
   const values = args.map(({ value }) => value);
   const isPrefix = (code: Code | undefined): boolean =>
     code !== undefined &&

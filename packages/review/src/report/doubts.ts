@@ -2,11 +2,11 @@
 import type { InventoryEntry } from '../finding.ts';
 import type { Scan } from '../scan.ts';
 import { isUntiedNote } from '../untied.ts';
-import { entries, ranked } from './summary.ts';
+import { isEndless, openNotes, openTimeouts, ranked } from './summary.ts';
 import { unreadPlaces } from './unread.ts';
 
 export interface Doubt {
-  readonly kind: 'test' | 'note' | 'timeout' | 'possible' | 'unread';
+  readonly kind: 'endless' | 'test' | 'note' | 'timeout' | 'possible' | 'unread';
   readonly file: string;
   /** Absent if it concerns a whole file or folder. */
   readonly line?: number;
@@ -17,6 +17,7 @@ export interface Doubt {
 }
 
 const CHECKS = {
+  endless: 'Check whether it keeps work from running twice. If so, replace it with a lock that expires.',
   test: 'Check that the lock is misused on purpose.',
   note: 'Check the code that the note describes: only a holder may do the work and release the lock.',
   timeout: 'Check that every caller and every setting gives it a positive expiry.',
@@ -37,11 +38,11 @@ export function doubtsOf(scan: Scan): Doubt[] {
       (kind === 'note' && isUntiedNote(reason) ? UNTIED_CHECK : CHECKS[kind]),
     entry,
   });
-  const judged = entries(scan, 'judged');
   const possible = ranked(
     inventory.filter(({ status, silenced }) => status === 'not-understood' && !silenced),
   );
   return [
+    ...possible.filter(isEndless).map((one) => about(one, 'endless', one.reason)),
     ...inTests.map(
       ({ file, line, context, fault, lock }): Doubt => ({
         kind: 'test',
@@ -52,9 +53,9 @@ export function doubtsOf(scan: Scan): Doubt[] {
         entry: inventory.find((one) => `${one.file}:${one.line}` === lock),
       }),
     ),
-    ...judged.filter(({ note }) => note).map((one) => about(one, 'note', one.note)),
-    ...judged.filter(({ timeout }) => timeout === 'unknown').map((one) => about(one, 'timeout', one.key)),
-    ...possible.map((one) => about(one, 'possible', one.reason)),
+    ...openNotes(scan).map((one) => about(one, 'note', one.note)),
+    ...openTimeouts(scan).map((one) => about(one, 'timeout', one.key)),
+    ...possible.filter((one) => !isEndless(one)).map((one) => about(one, 'possible', one.reason)),
     ...unreadPlaces(scan).map((place): Doubt => ({ kind: 'unread', ...place })),
   ];
 }
@@ -62,6 +63,7 @@ export function doubtsOf(scan: Scan): Doubt[] {
 export const placeOf = ({ file, line }: Doubt): string => (line === undefined ? file : `${file}:${line}`);
 
 const LABELS: Readonly<Record<Doubt['kind'], string>> = {
+  endless: 'Possible lock without a timeout',
   test: 'Bug outside production code',
   note: 'Note',
   timeout: 'Unknown timeout',

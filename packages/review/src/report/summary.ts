@@ -1,7 +1,9 @@
 /** What was reviewed, and what was left out. */
 
 import type { InventoryEntry } from '../finding.ts';
+import { ENDLESS_FLAG } from '../inventory/flags.ts';
 import type { Scan } from '../scan.ts';
+import { isSilenced } from '../silenced-doubts.ts';
 import { bugsOf } from './bugs.ts';
 import { unreadFiles, unreadFolders } from './unread.ts';
 
@@ -15,21 +17,37 @@ export function printable(text: string): string {
 const pluralise = (count: number, one: string, plural = `${one}s`) =>
   `${count.toLocaleString('en')} ${count === 1 ? one : plural}`;
 
-/** The entries that count: not the silenced ones, and those in tests and examples only on request. */
+/** The entries that count: no silenced possible locks, and those in tests and examples only on request. */
 export function entries(
   { inventory, includeTests }: Scan,
   status: InventoryEntry['status'],
 ): InventoryEntry[] {
   return ranked(
     inventory.filter(
-      (entry) => entry.status === status && !entry.silenced && (includeTests || !entry.context),
+      (entry) =>
+        entry.status === status &&
+        (status === 'judged' || !entry.silenced) &&
+        (includeTests || !entry.context),
     ),
   );
 }
 
-/** The likeliest locks first, otherwise in the given order. */
+/** The locks with a note that no comment silences. */
+export const openNotes = (scan: Scan): InventoryEntry[] =>
+  entries(scan, 'judged').filter((one) => one.note && !isSilenced(scan.silencedDoubts, 'note', one));
+
+/** The locks with an unknown timeout that no comment silences. */
+export const openTimeouts = (scan: Scan): InventoryEntry[] =>
+  entries(scan, 'judged').filter(
+    (one) => one.timeout === 'unknown' && !isSilenced(scan.silencedDoubts, 'unknown-timeout', one),
+  );
+
+export const isEndless = ({ reason }: InventoryEntry): boolean => reason === ENDLESS_FLAG;
+
+/** Flags without a timeout first, then the likeliest locks, otherwise in the given order. */
 export function ranked(all: readonly InventoryEntry[]): InventoryEntry[] {
-  const rank = ({ priority = 'low' }: InventoryEntry): number => ['high', 'medium', 'low'].indexOf(priority);
+  const rank = (entry: InventoryEntry): number =>
+    isEndless(entry) ? -1 : ['high', 'medium', 'low'].indexOf(entry.priority ?? 'low');
   return all.toSorted((a, b) => rank(a) - rank(b));
 }
 
@@ -70,8 +88,8 @@ export function caveats(scan: Scan): string[] {
     ({ status, silenced }) => status === 'not-understood' && !silenced,
   ).length;
   const inTests = possible - entries(scan, 'not-understood').length;
-  const unknown = entries(scan, 'judged').filter(({ timeout }) => timeout === 'unknown').length;
-  const noted = entries(scan, 'judged').filter(({ note }) => note).length;
+  const unknown = openTimeouts(scan).length;
+  const noted = openNotes(scan).length;
   return [
     ...(possible > 0
       ? [
@@ -129,7 +147,7 @@ function headline(scan: Scan): string {
   const { findings, files, lines } = scan;
   const locks = reviewed(entries(scan, 'judged'));
   const size = `${pluralise(files, 'file')} (${pluralise(lines, 'line')})`;
-  const ignored = scan.silenced.length + scan.inventory.filter(({ silenced }) => silenced).length;
+  const ignored = scan.silenced.length + scan.silencedDoubts.length;
   const silenced = ignored > 0 ? `, ${ignored} silenced` : '';
   const open = inconclusiveReasons(scan).join(', ');
   if (findings.length === 0)

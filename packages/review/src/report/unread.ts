@@ -1,5 +1,6 @@
 /** Source code that may hold a lock, but was not read. Generated and binary files are not source code. */
 import type { Scan } from '../scan.ts';
+import { isSilenced } from '../silenced-doubts.ts';
 
 interface UnreadPlace {
   readonly file: string;
@@ -22,13 +23,14 @@ const FOLDERS = [
   ['not readable', PERMISSIONS],
 ] as const;
 
-export function unreadFiles({ broken, skipped }: Scan): UnreadPlace[] {
+export function unreadFiles(scan: Scan): UnreadPlace[] {
+  const { broken, skipped } = scan;
   return [
     ...broken.map((file) => ({ file, reason: 'only partially parsed', check: BY_HAND })),
     ...FILES.flatMap(([reason, check]) =>
       (skipped.get(reason) ?? []).map((file) => ({ file, reason, check })),
     ),
-  ];
+  ].filter((place) => openLines(scan, place).length > 0);
 }
 
 export function unreadFolders({ unlisted }: Scan): UnreadPlace[] {
@@ -38,7 +40,11 @@ export function unreadFolders({ unlisted }: Scan): UnreadPlace[] {
 }
 
 export function unreadPlaces(scan: Scan): UnreadPlace[] {
-  return [...unreadFiles(scan), ...unreadFolders(scan)].flatMap(
-    (place) => scan.unreadLines.get(place.file)?.map((line) => ({ ...place, line })) ?? place,
-  );
+  return [...unreadFiles(scan), ...unreadFolders(scan)].flatMap((place) => openLines(scan, place));
+}
+
+/** Its lines that no comment silences, or the place itself if no line is known. */
+function openLines({ unreadLines, silencedDoubts }: Scan, place: UnreadPlace): UnreadPlace[] {
+  const places = unreadLines.get(place.file)?.map((line) => ({ ...place, line })) ?? [place];
+  return places.filter((one) => !isSilenced(silencedDoubts, 'unread', one));
 }

@@ -1,0 +1,189 @@
+/**
+ * Locks without NX and without an expiry: a key, a hash field or a set member that is checked, set, and
+ * deleted after the work. A preference or a cache can look much the same, so they are only possible locks.
+ */
+import { isLogging } from '../analysis/builtins.ts';
+import type { SymbolTable } from '../analysis/symbols.ts';
+import { pattern, unknown } from '../analysis/value.ts';
+import type { Verdict } from '../rules/judge.ts';
+import type { Code, Fn } from '../syntax/code.ts';
+import { namesIn, walk } from '../syntax/walk.ts';
+import { DURATION, IN_PROGRESS, LOCK, OFF, REDIS, RELEASE, words } from '../vocabulary.ts';
+import { literalOf } from './keys.ts';
+import { verbOfCall } from './patterns.ts';
+import { operandsOf, type Site, type Sites, type Use } from './sites.ts';
+
+export const ENDLESS_FLAG =
+  'it is checked, set and later deleted, but has no timeout, so a crash would leave it set forever';
+
+interface FlagCommands {
+  /** How many operands the write has if it sets no expiry. */
+  readonly operands: number;
+  readonly reads: RegExp;
+  readonly removes: RegExp;
+}
+
+/** By the command that sets the flag. The patterns match `Site.verb`, which may be a client's name for it. */
+const COMMANDS = new Map<string, FlagCommands>([
+  ['set', { operands: 2, reads: /^(get|exists)$/, removes: /^(get)?del$/ }],
+  ['hset', { operands: 3, reads: /^(h|hash )?(get|exists)\b/, removes: /^hdel$/ }],
+  ['sadd', { operands: 2, reads: /^(s? ?is ?member|set contains)\b/, removes: /^srem$/ }],
+]);
+
+const CLIENT = /\b(r|rds|db|client|conn|connection)\b/;
+/** Receivers that may be the application's own layer above a client. */
+const WRAPPER = /\b(service|utils?|helper|manager|cache|store|repo|repository)\b/;
+const STAMP = /\b(now|utcnow|time|date|pid|getpid|hostname|uuid)\b/;
+const FINISH = /\b(finish|complete|end|done|stop|clear|cleanup)/;
+
+/** Lists each flag that was not judged. An existing possible lock keeps its line, which a comment may refer to. */
+export function withEndlessFlags(
+  verdicts: readonly Verdict[],
+  sites: Sites,
+  symbols: SymbolTable,
+): Verdict[] {
+  let all = [...verdicts];
+  for (const write of sites.all.filter((site) => isEndlessFlag(site, sites, symbols))) {
+    const { file, line, fn, key } = write;
+    const id = `${file}:${line}`;
+    const isHere = (one: Verdict): boolean => one.file === file && one.line === line;
+    const related = all.filter((one) => isHere(one) || one.covers.includes(id) || one.via?.includes(id));
+    if (related.some(({ status }) => status === 'judged')) continue;
+    const listed = related.find(({ status }) => status === 'not-understood');
+    // The write only updates a key that was acquired with an expiry.
+    if (listed?.timeout === 'yes') continue;
+    all = all.filter((one) => one !== listed && !isHere(one));
+    all.push({
+      ...(listed ?? { file, line, function: fn.name, key, violations: [], covers: [] }),
+      status: 'not-understood',
+      reason: ENDLESS_FLAG,
+      priority: 'high',
+      kind: sites.hasLimit(write) && listed ? listed.kind : 'lock',
+      timeout: 'no',
+    });
+  }
+  return all;
+}
+
+function isEndlessFlag(write: Site, sites: Sites, symbols: SymbolTable): boolean {
+  const commands = COMMANDS.get(write.verb);
+  if (commands === undefined || !goesToRedis(write, symbols)) return false;
+  const value = valueWithoutExpiry(write, commands);
+  const onKey = sites.onKey(write);
+  if (value === undefined || onKey.some(({ verb }) => /expire|^(in|de)cr/.test(verb))) return false;
+  const onFlag = onKey.filter((one) => isSameFlag(write, one));
+  const reads = onFlag.filter(({ verb, reply }) => commands.reads.test(verb) && reply !== 'ignored');
+  const removals = onFlag.filter(
+    ({ verb, fn, line }) => commands.removes.test(verb) && (fn !== write.fn || line >= write.line),
+  );
+  if (reads.length === 0 || removals.length === 0) return false;
+
+  const withCallers = (site: Site): Use[] => [site, ...sites.usesOf(site.fn)];
+  const names = words(
+    literalOf(write.key),
+    literalOf(write.field),
+    write.keyName,
+    ...reads.map(({ fn }) => fn.name),
+  );
+  // The callers of its helpers are often in files that are not parsed, so a name has to be enough.
+  const isNamed = IN_PROGRESS.test(names) || LOCK.test(names);
+  const checks = reads.flatMap(withCallers).filter(({ reply }) => reply === 'tested');
+  const guarded = withCallers(write).filter(({ fn, line }) =>
+    checks.some((one) => one.fn === fn && one.line <= line),
+  );
+  // A cache or a record stores what the code has computed.
+  const isMark = write.verb !== 'sadd' && storesMark(value, write, sites);
+  if (isNamed) return isMark || guarded.length > 0 || write.verb === 'sadd';
+  const releases = removals.flatMap(withCallers);
+  if (isMark) return guarded.length > 0 && releases.some((one) => endsWork(one, onKey, sites));
+  // Sets and records are checked, added to and deleted all the time, but not in a `finally`.
+  return releases.some((one) => guarded.some(({ fn }) => fn === one.fn) && runsOnExit(one));
+}
+
+function goesToRedis({ call, fn, verb, isLocal }: Site, symbols: SymbolTable): boolean {
+  const receiver = words(...namesIn(call.of));
+  if (isLocal || (WRAPPER.test(receiver) && symbols.functions(call.name, fn.unit).some(addsExpiry)))
+    return false;
+  return verb !== 'set' || REDIS.test(receiver) || (symbols.usesRedis(fn.unit) && CLIENT.test(receiver));
+}
+
+/** Whether a wrapper of a command may set an expiry that its caller did not ask for. */
+function addsExpiry({ parameters, body }: Fn): boolean {
+  const ttl = parameters.find(({ name }) => DURATION.test(name));
+  if (ttl === undefined) return namesIn(body).some((name) => DURATION.test(name) || /setex/i.test(name));
+  let hasFallback = false;
+  walk(body, (code) => {
+    hasFallback ||=
+      code.is === 'binary' && /^(\|\||\?\?)$/.test(code.op) && namesIn(code.left).includes(ttl.name);
+  });
+  return hasFallback || (ttl.byDefault !== undefined && !isOff(ttl.byDefault));
+}
+
+const isOff = (code: Code): boolean => code.is === 'constant' && OFF.test(String(code.value ?? ''));
+
+/** What the command stores, unless it has options. go-redis spells "no expiry" as a final 0. */
+function valueWithoutExpiry({ call }: Site, { operands }: FlagCommands): Code | undefined {
+  const [value, ...options] = operandsOf(call).slice(operands - 1);
+  return value && !value.spread && !isOff(value) && options.every(isOff) ? value : undefined;
+}
+
+/** Takes two commands on one key. A key that is a parameter says nothing about other functions. */
+function isSameFlag(write: Site, other: Site): boolean {
+  if (write.keyIsParameter && other.fn !== write.fn && !IN_PROGRESS.test(words(other.fn.name))) return false;
+  return write.verb !== 'hset' || pattern(write.field) === pattern(other.field);
+}
+
+/** `Date.now()` or `str(os.getpid())`: when the flag was set, or by whom. */
+function isStamp(code: Code): boolean {
+  if (code.is !== 'call' && code.is !== 'member') return false;
+  const converted =
+    code.is === 'call' ? (code.args[0]?.value ?? (code.of?.is === 'call' ? code.of : undefined)) : undefined;
+  return converted ? isStamp(converted) : STAMP.test(words(...namesIn(code)));
+}
+
+/** It stores a constant, a member of an enum or a stamp, which its caller may pass. */
+function storesMark(value: Code, { fn }: Site, sites: Sites): boolean {
+  const position = fn.parameters.findIndex(({ name }) => namesIn(value).includes(name));
+  const passed = sites.callersOf(fn).flatMap(({ call }) => call.args[position]?.value ?? []);
+  return (passed.length > 0 ? passed : [value]).every(
+    (code) =>
+      code.is === 'constant' ||
+      (code.is !== 'call' && 'name' in code && /^[A-Z_]+$/.test(code.name)) ||
+      isStamp(code),
+  );
+}
+
+/** Whether the call is in a `finally`, an `ensure` or a `defer`. */
+function runsOnExit({ fn, line }: Use): boolean {
+  let found = false;
+  walk(fn.body, (code) => {
+    const cleanup = code.is === 'try' ? code.finally : code.is === 'defer' ? code.call : undefined;
+    if (cleanup)
+      walk(cleanup, (one) => {
+        found ||= one.line === line;
+      });
+  });
+  return found;
+}
+
+/** Whether a removal follows other work, or is in a function that is called when work has ended. */
+function endsWork(removal: Use, onKey: readonly Site[], sites: Sites): boolean {
+  const { fn, line } = removal;
+  if (runsOnExit(removal) || [FINISH, RELEASE].some((one) => one.test(words(fn.name)))) return true;
+  const isWork = (code: Code): boolean =>
+    code.is === 'call'
+      ? verbOfCall(code, code.name) === undefined &&
+        !isLogging(code.name, unknown(namesIn(code.of).join('.'))) &&
+        !/key$/i.test(code.name)
+      : // Ruby calls a method by its bare name.
+        code.is === 'name' || code.is === 'yield';
+  const ownLines = onKey
+    .flatMap((site) => [site, ...sites.usesOf(site.fn)])
+    .flatMap((use) => (use.fn === fn ? use.line : []));
+  let follows = false;
+  walk(fn.body, (code) => {
+    const steps = code.is === 'block' ? code.items : code.is === 'call' ? [code] : [];
+    follows ||= steps.some((step) => step.line < line && !ownLines.includes(step.line) && isWork(step));
+  });
+  return follows;
+}

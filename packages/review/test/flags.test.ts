@@ -1,0 +1,178 @@
+/** A flag without NX and without an expiry is a possible lock, but a preference or a cache is not. */
+import { expect, test, vi } from 'vitest';
+import { doubtsOf } from '../src/report/doubts.ts';
+import { terminal } from '../src/report/terminal.ts';
+import { scanFiles } from './project.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+const ENDLESS = {
+  status: 'not-understood',
+  timeout: 'no',
+  kind: 'lock',
+  reason: expect.stringMatching(/no timeout.*crash/),
+};
+const KEY = ["exists('backup:' + id)", "set('backup:' + id, 1)", "del('backup:' + id)"] as const;
+type Commands = readonly [check: string, write: string, remove: string];
+
+const inline = ([check, write, remove]: Commands, work = 'await copyFiles();'): string => `
+export async function order(id) {
+  if (await redis.${check}) return;
+  await redis.${write};
+}
+export async function handle(id) {
+  ${work}
+  await redis.${remove};
+}`;
+const inHelpers = ([check, write, remove]: Commands): Record<string, string> => ({
+  'state.js': `export const peek = () => redis.${check};
+export const raise = () => redis.${write};
+export const lower = () => redis.${remove};`,
+  'job.js': `import { peek, raise, lower } from './state.js';
+export async function backUp() {
+  if (await peek()) return;
+  await raise();
+  try { await copyFiles(); } finally { await lower(); }
+}`,
+});
+
+async function listed(files: Record<string, string>) {
+  const { findings, inventory } = await scanFiles(files);
+  expect(findings).toEqual([]);
+  return inventory.filter(({ status }) => status !== 'not-a-lock');
+}
+
+test.for<Commands>([
+  KEY,
+  ["get('backup')", "set('backup', Date.now())", "unlink('backup')"],
+  ["hget('site', 'backup')", "hset('site', 'backup', 'yes')", "hdel('site', 'backup')"],
+  ["hExists('backups', id)", "hSet('backups', id, 1)", "hDel('backups', id)"],
+  ["sIsMember('running', id)", "sAdd('running', id)", "sRem('running', id)"],
+])('%s, %s and %s are a possible lock without a timeout', async (commands) => {
+  expect(await listed({ 'a.js': inline(commands) })).toMatchObject([{ ...ENDLESS, line: 4 }]);
+  expect(await listed({ 'a.js': Object.values(inHelpers(commands)).join('\n') })).toMatchObject([ENDLESS]);
+});
+
+test('a member of any other set is a flag only if a `finally` removes it', async () => {
+  const commands = ["sismember('sites', id)", "sadd('sites', id)", "srem('sites', id)"] as const;
+  expect(await listed({ 'a.js': Object.values(inHelpers(commands)).join('\n') })).toMatchObject([ENDLESS]);
+  expect(await listed({ 'a.js': inline(commands) })).not.toMatchObject([ENDLESS]);
+});
+
+test('a flag that is named like work in progress is listed even if its callers are not found', async () => {
+  const files = inHelpers(["get('backup:running')", "set('backup:running', 1)", "del('backup:running')"]);
+  expect(await listed(files)).toMatchObject([ENDLESS]);
+});
+
+test.for([
+  [
+    'a.py',
+    `import redis
+r = redis.Redis()
+def order(site):
+    if not r.get(f"backup:{site}"):
+        r.set(f"backup:{site}", "1")
+def handle(site):
+    copy_files(site)
+    r.delete(f"backup:{site}")
+`,
+  ],
+  [
+    'a.rb',
+    `class Backup
+  def taken
+    $redis.exists?("backup")
+  end
+  def order
+    return if taken
+    $redis.set("backup", true)
+  end
+  def handle
+    copy_files
+    $redis.del("backup")
+  end
+end`,
+  ],
+  [
+    'a.go',
+    `package a
+func Order(ctx context.Context) {
+  if rdb.Exists(ctx, "backup").Val() == 1 { return }
+  rdb.Set(ctx, "backup", "1", 0)
+}
+func Handle(ctx context.Context) {
+  defer rdb.Del(ctx, "backup")
+  copyFiles()
+}
+`,
+  ],
+  [
+    'A.java',
+    `class A {
+  void order(String id) {
+    if (redisTemplate.opsForHash().hasKey("backups", id)) return;
+    redisTemplate.opsForHash().put("backups", id, "1");
+  }
+  void handle(String id) {
+    copyFiles(id);
+    redisTemplate.opsForHash().delete("backups", id);
+  }
+}`,
+  ],
+  [
+    'a.php',
+    `<?php
+function order() {
+  if (Redis::get('backup')) return;
+  Redis::set('backup', time());
+}
+function handle() {
+  copyFiles();
+  Redis::del('backup');
+}`,
+  ],
+] as const)('a flag in %s is listed', async ([file, text]) => {
+  expect(await listed({ [file]: text })).toMatchObject([ENDLESS]);
+});
+
+const [CHECK, WRITE, REMOVE] = KEY;
+test.for([
+  ['a flag with an expiry', inline([CHECK, "set('backup:' + id, 1, 'EX', 60)", REMOVE])],
+  ['a flag that gets an expiry later', inline([CHECK, `${WRITE}; redis.expire('backup:' + id, 60)`, REMOVE])],
+  [
+    'a flag whose wrapper adds an expiry',
+    `${inline(KEY).replaceAll('redis.', 'redisService.')}
+class RedisService { set(key, value, ttl = 60) { return this.client.set(key, value, 'EX', ttl); } }`,
+  ],
+  ['a flag that is never deleted', inline([CHECK, WRITE, "del('other')"])],
+  ['a flag that is never checked', inline(["get('other')", WRITE, REMOVE])],
+  ['a preference that is deleted without any work', inline(KEY, "logger.info('off');")],
+  ['a cache', inline(["get('backup:' + id)", "set('backup:' + id, await load(id))", REMOVE])],
+  [
+    'a field beside the checked one',
+    inline(["hget('site', 'a')", "hset('site', 'b', 1)", "hdel('site', 'b')"]),
+  ],
+  [
+    'a field of a record that is deleted as a whole',
+    inline(["hget('site', 'a')", "hset('site', 'a', 1)", "del('site')"]),
+  ],
+  ['a map in the process', `const redis = new Map(); ${inline(KEY)}`],
+] as const)('%s is not listed', async ([, text]) => {
+  expect(await listed({ 'a.js': text })).toEqual([]);
+});
+
+test('a flag without a timeout comes before all other doubts', async () => {
+  const done = await scanFiles({
+    'a.js':
+      "export async function acquireLock(id) { if (await db.increment('locks', id) > 1) throw new Busy(); }",
+    'b.js': "export const tryLock = () => redis.set('lock:b', uuid(), 'PX', 9000, 'NX');",
+    'z.js': inline(KEY),
+  });
+  expect(doubtsOf(done).map(({ file }) => file.slice(-4))).toEqual(['z.js', 'b.js', 'a.js']);
+  expect(terminal(done, 400)).toMatch(/^\S*Possible locks without a timeout.*\n.*z\.js:4.*timeout: no/);
+});
+
+test('a comment silences a flag', async () => {
+  const text = inline([CHECK, `${WRITE} // holdfast-ignore possible-lock: cleared at startup`, REMOVE]);
+  expect(doubtsOf(await scanFiles({ 'a.js': text }))).toEqual([]);
+});
