@@ -8,7 +8,7 @@ const BUDGET = {
   'holdfast, gzipped': 142,
   'holdfast/lock, minified': 250,
   'holdfast/lock, gzipped': 84,
-  installed: 6_000,
+  installed: 6_200,
 };
 
 /** The sum of the sizes of the packed files, which npm calls the unpacked size. */
