@@ -18,10 +18,7 @@ const pluralise = (count: number, one: string, plural = `${one}s`) =>
   `${count.toLocaleString('en')} ${count === 1 ? one : plural}`;
 
 /** The entries that count: no silenced possible locks, and those in tests and examples only on request. */
-export function entries(
-  { inventory, includeTests }: Scan,
-  status: InventoryEntry['status'],
-): InventoryEntry[] {
+function entries({ inventory, includeTests }: Scan, status: InventoryEntry['status']): InventoryEntry[] {
   return ranked(
     inventory.filter(
       (entry) =>
