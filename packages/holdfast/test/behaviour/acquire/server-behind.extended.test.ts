@@ -16,12 +16,12 @@ test.concurrent.for(['ioredis 5', 'node-redis 6'] as const)(
     const calls: Promise<string>[] = [];
     const call = () => calls.push(holdfast.lock(`order:${calls.length}`).use(() => 'done'));
     await holdfast.lock('warm').use(() => {});
-    await server.sigstop();
+    server.stop();
     const arrivals = setInterval(call, 20);
     await eventually(() => warnings > 0).finally(() => clearInterval(arrivals));
     const impatient = holdfast.semaphore('impatient', { limit: 1 }).acquire({ waitMs: 100 });
     await expect(impatient).rejects.toMatchObject({ name: 'ConnectionError' });
-    await server.sigcont();
+    server.cont();
     expect(new Set(await Promise.all(calls))).toEqual(new Set(['done']));
     // A request would have stored the semaphore's limit.
     expect(await server.command('KEYS', '*impatient*')).toEqual([]);
