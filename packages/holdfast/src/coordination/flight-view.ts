@@ -4,7 +4,7 @@
  */
 
 import { aheadMs, type ClockPair } from '../protocol/validity.ts';
-import type { FlightState, StoredResult } from '../store/results.ts';
+import { type FlightState, type StoredResult, UNFORGOTTEN } from '../store/results.ts';
 import type { CallLimits } from '../store/target.ts';
 import type { Clock } from '../util/clock.ts';
 import { decodeError } from './codec.ts';
@@ -46,7 +46,7 @@ export class FlightView {
     const sentAt = this.clock.now();
     // A caller that comes after this request is sent may have come after a `forget`.
     const lastCall = latestCall();
-    const state = await this.stored.read(looksBack ? 0 : this.first?.lastRun, limits);
+    const state = await this.stored.read(looksBack ? UNFORGOTTEN : this.first?.lastRun, limits);
     const { result, ...rest } = state;
     this.first ??= { ...rest, lastCall };
     const { first } = this;

@@ -4,6 +4,9 @@
  */
 import type { CallLimits } from './target.ts';
 
+/** As the `after` of a read: any run that is not forgotten. Only a store with flow control gets it. */
+export const UNFORGOTTEN = -1;
+
 export interface NewResult {
   readonly payload: string;
   /** When the run ended, at the latest. */

@@ -115,13 +115,52 @@ describe('a held caller', () => {
       ]);
     }));
 
-  it('with a short wait goes as soon as a distant server is back', () =>
+  it('of singleFlight gets no result that a forget in the same stall has ended', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      await holdfast.singleFlight('page', () => 'old', { keepMs: 60_000 });
+      await holdfast.forget('warm');
+      await fallBehind(world, locks(holdfast), 1_000);
+      const forgotten = holdfast.forget('page');
+      expect(await holdfast.singleFlight('page', () => 'new')).toBe('new');
+      await forgotten;
+    }));
+
+  const api = (holdfast: Holdfast) => holdfast.semaphore('api', { limit: 1_000 });
+  const SHORT: Record<string, (holdfast: Holdfast, name: string) => Promise<unknown>> = {
+    'a short wait': (holdfast, name) => holdfast.lock(name).use(nothing, { waitMs: 700 }),
+    'a short deadline in its signal': (holdfast, name) =>
+      holdfast.lock(name).use(nothing, { signal: abortsAfter(700) }),
+    // Its grant also waits for their releases, so it needs one more round trip.
+    'patient callers before it': (holdfast) => api(holdfast).use(nothing, { waitMs: 1_000 }),
+    'several requests to make': (holdfast, name) => holdfast.singleFlight(name, nothing, { waitMs: 1_400 }),
+  };
+
+  it.for(Object.entries(SHORT))('with %s goes as soon as a distant server is back', ([, call]) =>
     Congestion.play(async (world) => {
       world.roundTripMs = 300;
       const holdfast = await world.open();
+      await holdfast.singleFlight('warm', () => api(holdfast).use(nothing));
       world.stall(6_000);
-      await world.offer(30, 6_000, locks(holdfast));
-      expect(await distinct(await world.offer(20, 500, locks(holdfast, { waitMs: 700 })))).toEqual(['done']);
+      await world.offer(30, 6_000, () => api(holdfast).use(nothing));
+      expect(await distinct(await world.offer(20, 500, (name) => call(holdfast, name)))).toEqual(['done']);
+    }),
+  );
+
+  it('costs at most two pings a second if the client times out by itself', () =>
+    Congestion.play(async (world) => {
+      const [client] = world.clients() as [Client];
+      const timeOut = () => sleep(250).then(() => Promise.reject(new Error('timed out')));
+      const send = (command: Command) => Promise.race([client.send(command), timeOut()]);
+      await fallBehind(
+        world,
+        locks(await world.open({}, [Object.create(client, { send: { value: send } })])),
+        9_000,
+      );
+      await sleep(2_000);
+      world.sent.length = 0;
+      await sleep(6_000);
+      expect(world.sent.filter(isPing).length).toBeLessThanOrEqual(2 * 6);
     }));
 
   it('has its time counted in the waited event', () =>

@@ -28,7 +28,7 @@ import { afterPendingIo } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 import { Episode } from './episode.ts';
-import { type Group, isSteady, MAX_LAG_MS, nextGroup, type Round } from './group.ts';
+import { type Group, isSteady, MAX_BURST, MAX_LAG_MS, nextGroup, type Round } from './group.ts';
 import { HeldCallers } from './held-callers.ts';
 import { pingUntilReply } from './ping.ts';
 
@@ -36,10 +36,6 @@ import { pingUntilReply } from './ping.ts';
 const CHECK_EVERY = 8;
 /** A slower reply is worth a ping. */
 const SLOW_MS = 500;
-/** More unanswered calls are a burst, unless the server has shown that it can take a larger group. */
-const MAX_BURST = 500;
-/** One for this group, one for the next, and one to spare. */
-const LAST_CHANCE_ROUND_TRIPS = 3;
 /** A waiter may yield twice before it sends its request. */
 const TICKS_TO_SEND = 3;
 
@@ -136,7 +132,7 @@ export class Gate {
     const { size } = this.held;
     const requestsEach = this.held.admitGroup(group, now) / group.size;
     // While the groups are still growing, a distant server has room for those that cannot wait for the next.
-    if (group.neededMs < 0) this.held.admitLeavers(now + LAST_CHANCE_ROUND_TRIPS * (this.distanceMs ?? 0));
+    if (group.neededMs < 0) this.held.admitLeavers(this.distanceMs ?? 0);
     const callers = size - this.held.size;
     for (let i = 0; i < TICKS_TO_SEND; i++) await new Promise<void>((resolve) => nextTick<[]>(resolve));
     return { ...(await this.awaitReplies(callers, pingBefore)), requestsEach };

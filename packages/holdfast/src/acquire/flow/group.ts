@@ -2,6 +2,8 @@
 
 /** How far behind a server may be. A group gets this much of its time, and a ping may be this late. */
 export const MAX_LAG_MS = 750;
+/** More unanswered calls are a burst, unless the server has shown that it can take a larger group. */
+export const MAX_BURST = 500;
 /** A smaller group would be too cheap to measure. */
 const MIN_SIZE = 8;
 /** With more, this process could be busy until their leases have expired. */

@@ -1,5 +1,5 @@
 /** The callers that flow control holds back from one server, in the order of their calls. */
-import type { Group } from './group.ts';
+import { type Group, MAX_BURST } from './group.ts';
 
 export interface HeldCaller {
   /** Its locks, for which no later caller may overtake it. */
@@ -10,6 +10,8 @@ export interface HeldCaller {
   readonly leavesAt: number;
   /** How many requests it sends, one after another, before its work can begin. */
   readonly requests: number;
+  /** Whether the next group could be too late for it, at that distance. */
+  hasLastChance?(roundTripMs: number): boolean;
   /** @param neededMs see `Group` */
   admit(neededMs: number): void;
   /** Called each time that a ping has to be repeated. */
@@ -58,14 +60,20 @@ export class HeldCallers {
     return requests;
   }
 
-  /** Admits those that give up before that time, unless an earlier caller stays held for one of their names. */
-  admitLeavers(before: number): void {
-    const staying = new Set<string>();
-    for (const caller of this.callers) {
-      if (caller.leavesAt < before && !caller.names.some(staying.has, staying)) {
-        this.callers.delete(caller);
-        caller.admit(0);
-      } else for (const name of caller.names) staying.add(name);
+  /** Admits those that cannot wait for another group, after the earlier callers for their names. */
+  admitLeavers(roundTripMs: number): void {
+    const wanted = new Set<string>();
+    const hasFewCallers = (name: string) => (this.countByName.get(name) ?? 0) <= MAX_BURST;
+    const going: HeldCaller[] = [];
+    for (const caller of [...this.callers].reverse()) {
+      const isLeaver = caller.hasLastChance?.(roundTripMs) && caller.names.every(hasFewCallers);
+      if (!isLeaver && !caller.names.some(wanted.has, wanted)) continue;
+      for (const name of caller.names) wanted.add(name);
+      going.push(caller);
+    }
+    for (const caller of going.reverse()) {
+      this.callers.delete(caller);
+      caller.admit(0);
     }
   }
 

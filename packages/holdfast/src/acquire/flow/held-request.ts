@@ -100,6 +100,15 @@ class HeldRequest implements HeldCaller {
     return this.request.details.flight ? 3 : 1;
   }
 
+  hasLastChance(roundTripMs: number): boolean {
+    const { patience, session, waitedMs } = this.request;
+    // One round trip for this group, its own, and one to spare.
+    const neededMs = (this.requests + 2) * roundTripMs;
+    // A recent call may have a signal with a short deadline, which we cannot see.
+    const mayAbort = patience.signal !== undefined && patience.waitMs <= PATIENT_MS.withSignal;
+    return this.leavesAt - session.clock.now() < neededMs || (mayAbort && waitedMs < neededMs);
+  }
+
   admit(): void {
     const { request } = this;
     if (request.waitedMs >= maxDelayMs(request)) this.fail(this.noReply());

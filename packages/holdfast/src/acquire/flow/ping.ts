@@ -4,7 +4,7 @@ import { withResolvers } from '../../util/resolvers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 
 /** Every held caller waits for the ping, so one that may have been lost is soon sent again. */
-const REPEAT = { unansweredMs: 1_000, rejectedMs: 100 };
+const REPEAT = { unansweredMs: 1_000, unsentMs: 100, timedOutMs: 250 };
 
 /**
  * Pings until there is a reply, and resolves with its time, or with `undefined` after `timeoutMs`. It does not
@@ -31,8 +31,10 @@ export function pingUntilReply(
   const attempt = async (isRepeat: boolean) => {
     if (isOver) return;
     repeatAfter(REPEAT.unansweredMs);
+    const sentAt = performance.now();
     if (await send(isRepeat)) end(performance.now());
-    else repeatAfter(REPEAT.rejectedMs);
+    // A client without a connection rejects at once. GLIDE times out after 250 ms, but has sent the ping.
+    else repeatAfter(performance.now() - sentAt < REPEAT.unsentMs ? REPEAT.unsentMs : REPEAT.timedOutMs);
   };
   const timeout = new SilenceTimer({ timeUp: () => afterPendingIo(end) }, timeoutMs, false);
   void attempt(false);
