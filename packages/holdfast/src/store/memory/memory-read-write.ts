@@ -11,9 +11,11 @@ import {
   WEIGHTS,
 } from '../read-write.ts';
 import type { AcquireRequest, ReleaseReply } from '../target.ts';
+import type { MemoryLease } from './lease-table.ts';
 import { MemoryAcquirable, type MemoryName } from './memory-acquirable.ts';
 import type { MemoryServer } from './memory-server.ts';
-import { type Grant, leftMs, type MemoryLease, type MemoryRequest } from './weighted-semaphore.ts';
+import type { Grant, MemoryRequest } from './request-queue.ts';
+import { leftMs } from './weighted-semaphore.ts';
 
 const MODES = new Map(Object.entries(WEIGHTS).map(([mode, weight]) => [weight, mode as ReadWriteMode]));
 
@@ -26,7 +28,7 @@ export function memoryReadWrite(server: MemoryServer, its: MemoryName): StoredRe
     async downgrade(value) {
       const state = server.at(its);
       const lease = state.find(value);
-      if (lease !== undefined) lease.weight = WEIGHTS.read;
+      if (lease !== undefined) state.leases.setWeight(lease, WEIGHTS.read);
       state.serve();
       return lease === undefined ? 'gone' : 'done';
     },
@@ -65,10 +67,10 @@ class Upgrade extends MemoryAcquirable {
     const [waiterId, token] = valueParts(given);
     const number = this.numberOf(waiterId);
     const lease = state.leases.get(this.leaseId);
-    if (entry !== undefined) state.leave(entry.holderId);
+    if (entry !== undefined) state.queue.delete(entry.holderId);
     if (lease?.weight === WEIGHTS.write && lease.lastAttempt === number)
       if (token === undefined || lease.fencingToken === Number(token)) {
-        lease.weight = WEIGHTS.upgradeable;
+        state.leases.setWeight(lease, WEIGHTS.upgradeable);
         lease.fencingToken = lease.token;
       }
     if (lease !== undefined && token === undefined && number >= lease.lastAttempt)
@@ -89,7 +91,7 @@ class Upgrade extends MemoryAcquirable {
     const number = this.numberOf(holderId);
     const upgrades = this.upgradeable(number);
     if (upgrades === undefined) {
-      state.leave(holderId);
+      state.queue.delete(holderId);
       if (entry !== undefined) state.serve();
       throw new LeaseLostError(this, 'lost');
     }
@@ -102,7 +104,7 @@ class Upgrade extends MemoryAcquirable {
       },
       grant: () => {
         const lease = this.upgradeable(number) as MemoryLease;
-        lease.weight = WEIGHTS.write;
+        state.leases.setWeight(lease, WEIGHTS.write);
         lease.lastAttempt = number;
         lease.fencingToken = state.nextToken();
         return { fencingToken: lease.fencingToken, leaseMs: leftMs(lease) };

@@ -17,7 +17,7 @@ export class MemoryWaits implements Waits {
     state?.dropEnded();
     const isFree =
       wanted.permits !== undefined && state?.queue.length === 0 && state.hasRoomFor(wanted.permits);
-    return state === undefined || isFree ? [] : [...state.leases.keys()];
+    return state === undefined || isFree ? [] : [...state.leases.values()].map(({ holderId }) => holderId);
   }
 
   async note(digest: string, text: string | undefined, ttlMs: number): Promise<void> {

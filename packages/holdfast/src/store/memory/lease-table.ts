@@ -1,0 +1,91 @@
+/** The leases of one name in memory, indexed so that an acquire or a release need not read all of them. */
+
+import { SortedList } from './sorted-list.ts';
+
+export interface MemoryLease {
+  readonly holderId: string;
+  readonly weight: number;
+  readonly slots: readonly number[];
+  /** The token in the lease's value. */
+  readonly token: number;
+  /** Differs from `token` once an upgrade has given the lease a higher one. */
+  fencingToken: number;
+  /** The number of the last attempt to upgrade this lease, plus 0.5 once that attempt has ended. */
+  lastAttempt: number;
+  /** Milliseconds of the monotonic clock. */
+  readonly expiresAt: number;
+}
+
+const expiresBefore = (a: MemoryLease, b: MemoryLease): boolean =>
+  a.expiresAt === b.expiresAt ? a.holderId < b.holderId : a.expiresAt < b.expiresAt;
+const isLess = (a: number, b: number): boolean => a < b;
+
+export class LeaseTable {
+  totalWeight = 0;
+  private readonly byHolder = new Map<string, MemoryLease>();
+  private readonly byExpiry = new SortedList(expiresBefore);
+  /** The free slots below `firstUnusedSlot`. */
+  private readonly freedSlots = new SortedList(isLess);
+  private firstUnusedSlot = 0;
+
+  get size(): number {
+    return this.byHolder.size;
+  }
+
+  get(holderId: string): MemoryLease | undefined {
+    return this.byHolder.get(holderId);
+  }
+
+  /** The oldest first. */
+  values(): Iterable<MemoryLease> {
+    return this.byHolder.values();
+  }
+
+  /** Replaces any lease of the same holder. */
+  add(lease: MemoryLease): void {
+    this.delete(lease.holderId);
+    this.byHolder.set(lease.holderId, lease);
+    this.byExpiry.add(lease);
+    this.totalWeight += lease.weight;
+    for (const slot of lease.slots) {
+      this.freedSlots.delete(slot);
+      this.firstUnusedSlot = Math.max(this.firstUnusedSlot, slot + 1);
+    }
+  }
+
+  delete(holderId: string): void {
+    const lease = this.byHolder.get(holderId);
+    if (lease === undefined) return;
+    this.byHolder.delete(holderId);
+    this.byExpiry.delete(lease);
+    this.totalWeight -= lease.weight;
+    for (const slot of lease.slots) this.freedSlots.add(slot);
+  }
+
+  setWeight(lease: MemoryLease, weight: number): void {
+    this.totalWeight += weight - lease.weight;
+    Object.assign(lease, { weight });
+  }
+
+  setExpiry(lease: MemoryLease, expiresAt: number): void {
+    this.byExpiry.delete(lease);
+    this.byExpiry.add(Object.assign(lease, { expiresAt }));
+  }
+
+  deleteExpired(now: number): void {
+    const { byExpiry } = this;
+    while (byExpiry.first !== undefined && byExpiry.first.expiresAt <= now)
+      this.delete(byExpiry.first.holderId);
+  }
+
+  /** `Infinity` if there is no other lease. */
+  nextExpiry(except: MemoryLease | undefined): number {
+    return this.byExpiry.head(2).find((lease) => lease !== except)?.expiresAt ?? Infinity;
+  }
+
+  lowestFreeSlots(count: number): number[] {
+    const free = this.freedSlots.head(count);
+    for (let slot = this.firstUnusedSlot; free.length < count; slot++) free.push(slot);
+    return free;
+  }
+}

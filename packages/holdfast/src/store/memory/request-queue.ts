@@ -1,0 +1,89 @@
+/** The waiters of one name in memory: upgrades first, and then the others by their tickets. */
+
+import type { QueueEntry } from '../../protocol/grant.ts';
+import type { GrantedReply } from '../target.ts';
+import type { MemoryLease } from './lease-table.ts';
+import { SortedList } from './sorted-list.ts';
+
+export type Grant = Omit<GrantedReply, 'status'>;
+
+/** A request for a lease, which may be queued. */
+export interface MemoryRequest {
+  readonly weight: number;
+  /** The lease to upgrade. Its waiter goes to the head of the queue, which blocks new readers. */
+  readonly upgrades?: MemoryLease | undefined;
+  /** `false` means not now, and `undefined` means never. */
+  fits(): boolean | undefined;
+  grant(holderId: string, leaseMs: number): Grant;
+}
+
+interface QueuedRequest {
+  readonly entry: QueueEntry;
+  readonly claim: MemoryRequest;
+  /** When it first joined the queue, in µs since the epoch. */
+  readonly ticket: number;
+  /** Orders waiters with the same ticket. */
+  readonly sequence: number;
+}
+
+function isAhead(a: QueuedRequest, b: QueuedRequest): boolean {
+  const isUpgrade = a.claim.upgrades !== undefined;
+  if (isUpgrade !== (b.claim.upgrades !== undefined)) return isUpgrade;
+  return a.ticket === b.ticket ? a.sequence < b.sequence : a.ticket < b.ticket;
+}
+
+export class RequestQueue {
+  private readonly inOrder = new SortedList(isAhead);
+  private readonly byHolder = new Map<string, QueuedRequest>();
+  private readonly byChannel = new Map<string, SortedList<QueuedRequest>>();
+  private joins = 0;
+
+  get length(): number {
+    return this.byHolder.size;
+  }
+
+  get first(): QueuedRequest | undefined {
+    return this.inOrder.first;
+  }
+
+  get last(): QueuedRequest | undefined {
+    return this.inOrder.last;
+  }
+
+  head(count: number): QueuedRequest[] {
+    return this.inOrder.head(count);
+  }
+
+  firstOfEachProcess(): QueuedRequest[] {
+    return [...this.byChannel.values()].flatMap((waiters) => waiters.head(1));
+  }
+
+  placeOf(holderId: string): { readonly ticket: number; readonly rank: number } | undefined {
+    const waiter = this.byHolder.get(holderId);
+    return waiter && { ticket: waiter.ticket, rank: this.inOrder.rankOf(waiter) };
+  }
+
+  /** @returns whether it was not in the queue */
+  add(entry: QueueEntry, claim: MemoryRequest, ticket: number): boolean {
+    if (this.byHolder.has(entry.holderId)) return false;
+    const waiter = { entry, claim, ticket, sequence: this.joins++ };
+    const ofProcess = this.byChannel.get(entry.channel) ?? new SortedList(isAhead);
+    ofProcess.add(waiter);
+    this.byChannel.set(entry.channel, ofProcess);
+    this.byHolder.set(entry.holderId, waiter);
+    this.inOrder.add(waiter);
+    return true;
+  }
+
+  /** @returns whether it was in the queue */
+  delete(holderId: string): boolean {
+    const waiter = this.byHolder.get(holderId);
+    if (waiter === undefined) return false;
+    const ofProcess = this.byChannel.get(waiter.entry.channel);
+    ofProcess?.delete(waiter);
+    if (ofProcess?.first === undefined) this.byChannel.delete(waiter.entry.channel);
+    this.byHolder.delete(holderId);
+    this.inOrder.delete(waiter);
+    return true;
+  }
+}
