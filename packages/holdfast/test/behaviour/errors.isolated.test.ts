@@ -24,7 +24,7 @@ describe('errors', () => {
       lockName: name,
     });
     expect(timeout.message).toMatch(
-      /^lock "order \\"42\\" .*": not acquired within \d+ ms, others hold it; retry later; if it keeps happening, shorten the hold, split the lock or set maxWaiters$/,
+      /^lock "order \\"42\\" .*": not acquired within \d+ ms, others hold it; retry later; for slow work or a batch, raise waitMs; under overload, shorten the hold, split the lock or set maxWaiters$/,
     );
     await server.command('DEL', name);
     expect(await lease.renew()).toBe('lost');
