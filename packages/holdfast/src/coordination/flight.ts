@@ -3,7 +3,7 @@
 import type { AsyncResource } from 'node:async_hooks';
 import type { Context } from '../acquire/context.ts';
 import { explainShortWait, isUnanswered } from '../acquire/failed-attempt.ts';
-import { watchForDeadlock } from '../deadlock/deadlock-watch.ts';
+import { watchDelayMs, watchForDeadlock } from '../deadlock/deadlock-watch.ts';
 import { AcquireTimeoutError, ClosedError, DeadlockError } from '../errors.ts';
 import { isRecoverable } from '../failure/classify.ts';
 import type { Hold } from '../lease/hold.ts';
@@ -194,8 +194,10 @@ export class Flight implements RunHost {
     else if (caller.unwatch === undefined && this.watched < MAX_WATCHED) {
       const within = caller.holds.filter((hold) => hold.isHeld);
       const waiting = { session: this.session, target: this.lock, within, details: {} };
-      caller.unwatch = watchForDeadlock(waiting, ({ cycle }) =>
-        this.leave(caller, new DeadlockError(this.lock, cycle, OWN_NAME)),
+      caller.unwatch = watchForDeadlock(
+        waiting,
+        ({ cycle }) => this.leave(caller, new DeadlockError(this.lock, cycle, OWN_NAME)),
+        watchDelayMs(within, caller.settings.waitMs),
       );
       if (caller.unwatch !== undefined) this.watched++;
     }
