@@ -50,6 +50,14 @@ export function isUnfinished(response: NodeResponse): boolean {
 }
 
 /**
+ * For a response that has ended: whether its client has left, or its status may mean a timeout. That includes
+ * 500, since a timeout middleware often leaves its answer to an error handler.
+ */
+export function hasGivenUp(response: NodeResponse): boolean {
+  return isUnfinished(response) || response.statusCode === 408 || response.statusCode >= 500;
+}
+
+/**
  * Closes the connection, so that the client cannot take a part of the response for the whole. If nothing has
  * been sent, it answers 500 first, since a proxy takes a bare reset for a dead server. That answer bypasses
  * `response`, which would otherwise throw at a handler that still sets a header.

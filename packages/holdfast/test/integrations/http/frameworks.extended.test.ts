@@ -20,7 +20,7 @@ import { sharedServer } from '../../suites/shared-server.ts';
 import { nightlyUnless } from '../../suites/tiers.ts';
 import { type Answer, listen, serve } from './support/exchange.ts';
 
-const { APPS, loaderIn, TOO_MANY, waysToAnswer } = await import(
+const { APPS, loaderIn, PACKAGES, TOO_MANY, waysToAnswer } = await import(
   new URL('./support/frameworks.mjs', import.meta.url).href
 );
 
@@ -36,15 +36,6 @@ interface Way {
 
 /** Longer than a test may take, so a lease that is not released fails it. */
 const LONG = 600_000;
-const PACKAGES = {
-  '@hono/node-server': '1.19.20',
-  express4: 'npm:express@4.22.3',
-  express5: 'npm:express@5.3.0',
-  fastify4: 'npm:fastify@4.29.1',
-  fastify5: 'npm:fastify@5.12.10',
-  hono: '4.13.28',
-  koa: '3.3.0',
-};
 /** Express does not support HTTP/2. */
 const SERVERS = [
   ['express5', 1],

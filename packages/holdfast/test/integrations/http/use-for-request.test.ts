@@ -299,3 +299,28 @@ it("keeps a test's spies on a response whose client has disconnected", async () 
   await useForRequest(lock(), response, () => response.writeHead(200) && leave());
   expect(response.writeHead).toHaveBeenCalledWith(200);
 });
+
+describe.each([1, 2])('over HTTP/%i, the lock learns whether a request gave up', (version) => {
+  it.each([
+    [200, false],
+    [429, false],
+    [408, true],
+    [500, true],
+    [503, true],
+    ['a disconnect', true],
+  ] as const)('after %s: %s', async (end, hasGivenUp) => {
+    const cart = lock();
+    const use = vi.spyOn(cart, 'use');
+    const begun = withResolvers<ServerResponse>();
+    let served: Promise<boolean> | undefined;
+    const send = await serve((_, response) => {
+      served = useForRequest(cart, response, () => begun.resolve(response));
+    }, version);
+    const exchange = await send();
+    const response = await begun.promise;
+    if (end === 'a disconnect') await exchange.leave();
+    else response.writeHead(end).end();
+    await served;
+    expect(use.mock.calls[0]?.[1]?.signal?.aborted).toBe(hasGivenUp);
+  });
+});

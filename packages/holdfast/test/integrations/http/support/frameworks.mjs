@@ -134,6 +134,16 @@ export function waysToAnswer(ask, load) {
   };
 }
 
+export const PACKAGES = {
+  '@hono/node-server': '1.19.20',
+  express4: 'npm:express@4.22.3',
+  express5: 'npm:express@5.3.0',
+  fastify4: 'npm:fastify@4.29.1',
+  fastify5: 'npm:fastify@5.12.10',
+  hono: '4.13.28',
+  koa: '3.3.0',
+};
+
 export const loaderIn = (packages) => createRequire(`${packages}/`);
 
 /** Each returns a request listener. `hook`, if there is one, runs after the handler where that is possible. */
@@ -160,7 +170,7 @@ export const APPS = {
   hono({ Hono }, route, hook, { load }) {
     const app = new Hono();
     if (hook) app.use((_, next) => next().then(hook));
-    return load('@hono/node-server').getRequestListener(app.post('/', route).fetch, {
+    return load('@hono/node-server').getRequestListener(app.all('/', route).fetch, {
       overrideGlobalObjects: false,
     });
   },
