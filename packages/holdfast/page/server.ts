@@ -6,6 +6,8 @@ const RECONNECT_MS = 2_000;
 /** The server sends something every 2 s. */
 const SILENCE_MS = 7_000;
 const NO_RESPONSE = 'the dashboard server is not responding';
+const URL_TOO_LONG = [414, 431];
+const NAME_TOO_LONG = 'this name is too long for a URL of this web server; use the holdfast command instead';
 
 function decodeToken(text: string): string {
   try {
@@ -94,6 +96,7 @@ async function listen(
     return step.finally(() => clearTimeout(timer));
   };
   const response = await withTimeout(fetch(`${base}/events${query}`, { headers, signal: connection.signal }));
+  if (query !== '' && URL_TOO_LONG.includes(response.status)) return NAME_TOO_LONG;
   if (response.body === null || !response.headers.get('content-type')?.startsWith('text/event-stream')) {
     // An expired login typically redirects to an HTML page.
     const { error } = (await withTimeout(response.json()).catch(() => ({}))) as { error?: string };

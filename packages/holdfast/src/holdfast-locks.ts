@@ -108,7 +108,7 @@ export class HoldfastLocks implements AsyncDisposable {
   }
 
   /**
-   * Returns the lock of this name, which has one holder at a time across all processes. A name has 1 to 512
+   * Returns the lock of this name, which has one holder at a time across all processes. A name has 1 to 8,192
    * bytes of UTF-8. No command is sent.
    * @throws TypeError or RangeError for a bad name or option
    * @example

@@ -1,7 +1,7 @@
 /** `holdfast ui`: serves the dashboard on localhost. */
 
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
+import { createServer, maxHeaderSize, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { userInfo } from 'node:os';
 import { dashboard } from 'holdfast/ui';
@@ -37,7 +37,8 @@ export async function ui(options: UiOptions): Promise<number> {
     always: true,
     by: userName,
   });
-  const server = createServer(page.handler);
+  // A percent-encoded lock name in a URL can exceed Node's default of 16 KiB.
+  const server = createServer({ maxHeaderSize: maxHeaderSize + 3 * 8_192 }, page.handler);
   const stopped = Promise.race(SIGNALS.map((signal) => once(process, signal)));
   const port = await listening(server, options.port);
   const url = `http://${HOST}:${port}/#token=${page.token}`;

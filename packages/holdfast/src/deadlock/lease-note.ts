@@ -2,7 +2,7 @@ import { isPermissionMissing } from '../failure/classify.ts';
 import type { Hold } from '../lease/hold.ts';
 import type { Session } from '../session/session.ts';
 import { backgroundTimeout } from '../util/background.ts';
-import { digestOf, type Wait } from './notes.ts';
+import { digestOf, MAX_NOTED_WAITS, type Wait } from './notes.ts';
 
 /** Also how long the note of a crashed process remains visible. */
 const TTL_MS = 2_000;
@@ -10,8 +10,6 @@ const REFRESH_MS = 1_000;
 /** A note with more waits is not rewritten on every change, which would cost quadratic traffic. */
 const MAX_EAGER_WAITS = 4;
 const REWRITE_AFTER_MS = 100;
-/** A holder with more distinct waits has no note. A partial list could make it look stuck. */
-const MAX_WAITS = 100;
 
 const notes = new Map<string, LeaseNote>();
 const keyOf = (holderId: string, name: string): string => `${holderId} ${name}`;
@@ -71,7 +69,8 @@ export class LeaseNote {
   private readonly publish = (): void => {
     const { waits, hold } = this;
     this.stopTimer();
-    if (waits.size === 0 || waits.size > MAX_WAITS || !hold.isTracked || this.isForbidden) this.withdraw();
+    if (waits.size === 0 || waits.size > MAX_NOTED_WAITS || !hold.isTracked || this.isForbidden)
+      this.withdraw();
     else {
       this.write(JSON.stringify([...waits]));
       this.timer = backgroundTimeout(this.publish, REFRESH_MS).unref();

@@ -5,11 +5,14 @@
  */
 
 import type { Subject } from '../errors.ts';
+import { MAX_NAME_JSON_LENGTH } from '../options/values.ts';
 import type { Store, WantedBy } from '../store/store.ts';
 import type { CallLimits } from '../store/target.ts';
 import { crypto } from '../util/crypto.ts';
 
-const MAX_NOTE_LENGTH = 100_000;
+/** A holder with more distinct waits has no note. A partial list could make it look stuck. */
+export const MAX_NOTED_WAITS = 100;
+const MAX_NOTE_LENGTH = MAX_NOTED_WAITS * (MAX_NAME_JSON_LENGTH + 500);
 
 export interface Wait {
   /** Never reused. Equal waits under one lease share it for as long as any of them lasts. */

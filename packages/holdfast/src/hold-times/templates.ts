@@ -11,6 +11,8 @@ import { looksRandom, maskLongIds, maskMixedCase, maskNumericIds } from './ids.t
  * are in the group `*`.
  */
 const MAX_GROUPS = 100;
+/** Metrics backends limit the length of a label, and all versions ignore an overlong summary of hold times. */
+const MAX_LENGTH = 512;
 
 export class Templates {
   private readonly known = new Set<string>();
@@ -21,7 +23,7 @@ export class Templates {
   constructor(private readonly own?: ((name: string) => string) | undefined) {}
 
   of(name: string): string {
-    const template = this.ownOf(name) ?? this.maskIds(maskLongIds(name));
+    const template = shortened(this.ownOf(name) ?? this.maskIds(maskLongIds(name)));
     if (this.admits(template, MAX_GROUPS)) return template;
     const family = template.replace(/^([^:/.|#_-]*[:/.|#_-]?).*$/s, '$1*');
     return this.admits(family, 2 * MAX_GROUPS) ? family : '*';
@@ -63,6 +65,12 @@ export class Templates {
       return undefined;
     }
   }
+}
+
+function shortened(template: string): string {
+  if (template.length <= MAX_LENGTH) return template;
+  // The cut must not leave half of a surrogate pair.
+  return template.slice(0, MAX_LENGTH - 1).replace(/[*\ud800-\udbff]?$/, '*');
 }
 
 const byInstance = new WeakMap<object, Templates>();

@@ -18,7 +18,9 @@ export const MAX_WAIT_MS: number = MAX_TIMER_MS;
 /** The most pending acquires of one instance. */
 export const MAX_WAITERS = 100_000;
 export const MAX_LIMIT = 1_000_000;
-const MAX_NAME_BYTES = 512;
+const MAX_NAME_BYTES = 8_192;
+/** The longest that a name can get in JSON, which has six characters for a control character. */
+export const MAX_NAME_JSON_LENGTH: number = 6 * MAX_NAME_BYTES;
 
 export function checkTtlMs(ttlMs: number, kind?: Subject['kind']): number {
   return integer('ttlMs', ttlMs, 1, kind === 'lock' ? MAX_LOCK_TTL_MS : MAX_TTL_MS);
@@ -59,7 +61,7 @@ function balanced(word: string): boolean {
   return /^[^{}]*(\{[^{}]+\}[^{}]*)?$/.test(word);
 }
 
-/** A name is any non-empty string of up to 512 bytes of UTF-8. Lone surrogates cannot be written in UTF-8. */
+/** A name is any string of 1 to 8,192 bytes of UTF-8. Lone surrogates cannot be written in UTF-8. */
 export function checkName(name: unknown): string {
   if (typeof name !== 'string') throw argumentError(`name: expected a string, got ${shown(name)}`);
   if (name === '') throw argumentError('name: expected a non-empty string, got ""');
@@ -67,7 +69,9 @@ export function checkName(name: unknown): string {
     throw argumentError(`name: expected well-formed text, got a lone surrogate in ${quote(name)}`);
   const bytes = Buffer.byteLength(name);
   if (bytes > MAX_NAME_BYTES)
-    throw rangeError(`name: expected at most ${MAX_NAME_BYTES} bytes of UTF-8, got ${bytes}`);
+    throw rangeError(
+      `name: expected at most ${MAX_NAME_BYTES} bytes of UTF-8, got ${bytes}; hash the part that can grow, for example with SHA-256`,
+    );
   return name;
 }
 

@@ -17,8 +17,16 @@ afterEach(async () => {
 describe('a bad name', () => {
   test.each([
     { name: '', error: TypeError, says: /^name: expected a non-empty string/ },
-    { name: 'x'.repeat(513), error: RangeError, says: /^name: expected at most 512 bytes of UTF-8, got 513/ },
-    { name: 'é'.repeat(257), error: RangeError, says: /^name: expected at most 512 bytes of UTF-8, got 514/ },
+    {
+      name: 'x'.repeat(8_193),
+      error: RangeError,
+      says: /^name: expected at most 8192 bytes of UTF-8, got 8193; hash/,
+    },
+    {
+      name: 'é'.repeat(4_097),
+      error: RangeError,
+      says: /^name: expected at most 8192 bytes of UTF-8, got 8194/,
+    },
     { name: 'a\ud800b', error: TypeError, says: /^name: .*lone surrogate/ },
     { name: '\udc00', error: TypeError, says: /^name: .*lone surrogate/ },
     { name: undefined, error: TypeError, says: /^name: expected a string, got undefined/ },
@@ -39,7 +47,7 @@ describe('a bad name', () => {
   test('names of any characters, up to the length limit, are distinct locks', async () => {
     await using instance = ioredis(server.port);
     const names = [
-      'x'.repeat(512),
+      'x'.repeat(8_192),
       'é'.repeat(256),
       '😀',
       ' ',

@@ -24,8 +24,8 @@ export const NAMES = [
   'emoji 🔒 and ümlaut',
   'holdfast:{plain}:queue:',
   '%s %d \\ $& `',
-  'x'.repeat(512),
-  '🔒'.repeat(128),
+  'x'.repeat(8_192),
+  '🔒'.repeat(2_048),
 ];
 
 /**

@@ -217,18 +217,18 @@ describe('the slot of a key', () => {
 });
 
 describe('a name', () => {
-  test('may be any text of 1 to 512 bytes', () => {
-    const text = fc.string({ unit: 'binary', minLength: 1, maxLength: 600 });
+  test('may be any text of 1 to 8,192 bytes', () => {
+    const text = fc.string({ unit: 'binary', minLength: 1, maxLength: 600 }).map((one) => one.repeat(400));
     fc.assert(
       fc.property(text, (one) => {
-        const fits = Buffer.byteLength(one) <= 512;
+        const fits = Buffer.byteLength(one) <= 8_192;
         if (fits) expect(checkName(one)).toBe(one);
         else expect(() => checkName(one)).toThrow(RangeError);
       }),
       MANY,
     );
-    expect(checkName('é'.repeat(256))).toHaveLength(256);
-    expect(() => checkName(`${'é'.repeat(256)}x`)).toThrow(/at most 512 bytes of UTF-8, got 513/);
+    expect(checkName('é'.repeat(4_096))).toHaveLength(4_096);
+    expect(() => checkName(`${'é'.repeat(4_096)}x`)).toThrow(/at most 8192 bytes of UTF-8, got 8193/);
   });
 
   test('with a lone surrogate anywhere is refused', () => {
