@@ -38,12 +38,7 @@ beforeAll(async () => {
 }, 300_000);
 
 const route =
-  (
-    name: string,
-    wrap: Any,
-    answer: (...args: Any[]) => unknown,
-    { method = 'POST', ...options }: Any = {},
-  ): Integration =>
+  (name: string, wrap: Any, answer: (...args: Any[]) => unknown, options?: object): Integration =>
   async ({ holdfast }, arrive) => {
     const works = new Map<unknown, Work>();
     const lockOf = (request: unknown) => {
@@ -55,7 +50,7 @@ const route =
       load,
     });
     const url = await listen(createServer(app));
-    return async () => (await fetch(url, { method })).text();
+    return async () => (await fetch(url, { method: 'POST' })).text();
   };
 
 const decorated =
@@ -90,6 +85,12 @@ const redisSemaphore =
 
 const honoText = (text: string, c: Context) => c.text(text);
 
+/** Drops the stream, as a caching middleware does. */
+function notModified(...args: Parameters<typeof hono.lockedStream>) {
+  const handler = hono.lockedStream(...args);
+  return (c: Context) => handler(c).then(() => c.body(null, 304));
+}
+
 const INTEGRATIONS: Record<string, Integration> = {
   Express: route('express5', express.locked, (text, _, res) => res.send(text)),
   'Express with a 404': route('express5', express.locked, (text, _, res) => res.status(404).send(text)),
@@ -100,9 +101,7 @@ const INTEGRATIONS: Record<string, Integration> = {
   Koa: route('koa', koa.locked, (body, ctx) => Object.assign(ctx, { body })),
   Hono: route('hono', hono.locked, honoText),
   lockedStream: route('hono', hono.lockedStream, honoText),
-  'lockedStream with HEAD': route('hono', hono.lockedStream, () => new Response(new ReadableStream()), {
-    method: 'HEAD',
-  }),
+  'lockedStream behind a 304': route('hono', notModified, () => new Response(new ReadableStream())),
   async useForRequest({ holdfast }, arrive) {
     const site = createServer((_, response) => {
       const work = arrive();

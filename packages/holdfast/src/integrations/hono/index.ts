@@ -7,7 +7,7 @@ import { checkRoute, RETRY_AFTER, rethrowUnlessUnavailable } from '../http/route
 import { isBusy } from '../http/unavailable.ts';
 import { checkCall, type Usable } from '../http/usable.ts';
 import { useForStream } from '../http/use-for-stream.ts';
-import { cutOff } from '../streams/response-end.ts';
+import { cutOff, hasGivenUp } from '../streams/response-end.ts';
 
 type Answer = Response | Promise<Response>;
 /**
@@ -76,17 +76,27 @@ export function lockedStream<
 ): (c: C) => Promise<Sent<Result | Busy>> {
   checkRoute('lockedStream', lockOf, handler, options?.onBusy);
   return route(handler, options?.onBusy, async (c, respond, signal) => {
+    const lock = lockOf(c);
+    checkCall('lockedStream(lockOf, handler)', lock, handler);
     const over = new AbortController();
+    const { outgoing } = Object(c.env);
+    let hasReturned = false;
     let taken: Partial<Lease> = {};
     async function answer(lease: Held): Promise<Response> {
       taken = lease;
       const response = await respond(lease);
+      hasReturned = true;
       const piped = response.body?.pipeThrough(new TransformStream(), { signal: over.signal });
       return new Response(piped, response);
     }
-    const held = await useForStream(lockOf(c), answer, { signal });
+    // Middleware may replace the stream, as with a 304. That ends it, but must not count towards overload.
+    const gaveUp = new AbortController();
+    const forget = onAbort(signal, () => {
+      if (!hasReturned || !outgoing || hasGivenUp(outgoing)) gaveUp.abort(signal.reason);
+    });
+    const use: typeof lock.use = (fn) => lock.use(fn, { signal: gaveUp.signal }).finally(forget);
+    const held = await useForStream({ use }, answer, { signal });
     // Hono's server sends a body that has failed before its first read as an empty success.
-    const { outgoing } = Object(c.env);
     onAbort(
       taken.signal,
       () => taken.lost && outgoing?.headersSent === false && cutOff(outgoing, taken.lost),

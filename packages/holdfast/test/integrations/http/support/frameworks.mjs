@@ -170,7 +170,7 @@ export const APPS = {
   hono({ Hono }, route, hook, { load }) {
     const app = new Hono();
     if (hook) app.use((_, next) => next().then(hook));
-    return load('@hono/node-server').getRequestListener(app.all('/', route).fetch, {
+    return load('@hono/node-server').getRequestListener(app.post('/', route).fetch, {
       overrideGlobalObjects: false,
     });
   },
