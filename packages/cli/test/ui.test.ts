@@ -45,6 +45,15 @@ test('listens on 127.0.0.1 only, and stops on Ctrl-C', async () => {
   });
 });
 
+test('accepts the longest name in a URL', async () => {
+  const { origin, hash } = new URL(url);
+  const query = new URLSearchParams({ name: 'é'.repeat(4_096) });
+  const headers = { 'x-holdfast-token': hash.replace('#token=', '') };
+  const response = await fetch(`${origin}/events?${query}`, { headers });
+  await response.body?.cancel();
+  expect(response.status).toBe(200);
+});
+
 describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended'] }, () => {
   let browser: Browser;
   let tab: Page;
