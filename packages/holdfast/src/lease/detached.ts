@@ -1,7 +1,7 @@
 /** The text of a detached lease, with all that another process needs to adopt it. Format 1. */
 
 import type { Subject } from '../errors.ts';
-import { checkName } from '../options/values.ts';
+import { checkName, MAX_NAME_JSON_LENGTH } from '../options/values.ts';
 import { argumentError } from '../util/argument-errors.ts';
 import { quote } from '../util/messages.ts';
 import type { Hold } from './hold.ts';
@@ -34,8 +34,8 @@ interface MinHold {
 }
 
 const FORMAT = 1;
-/** Enough for a thousand slots of six digits, and a long name. */
-const MAX_LENGTH = 16_000;
+/** Enough for a thousand slots of six digits, and the longest name, which is also part of the key. */
+const MAX_LENGTH = 16_000 + 2 * MAX_NAME_JSON_LENGTH;
 const KINDS: readonly unknown[] = ['lock', 'semaphore', 'read-write lock'];
 const MODES: readonly unknown[] = ['read', 'upgradeable', 'write'];
 const NO_TEXT = 'adopt: expected the string returned by lease.detach()';
