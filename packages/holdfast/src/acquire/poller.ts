@@ -30,6 +30,7 @@
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout, inRootContext } from '../util/background.ts';
 import type { Clock } from '../util/clock.ts';
+import { LinkedMap } from '../util/linked-map.ts';
 import { nextPollMs, pollAfterFailureMs } from './poll-delay.ts';
 import type { QueuePosition, Waiter } from './waiter.ts';
 
@@ -60,7 +61,7 @@ const RESERVED_MS = 1_000;
 const GUARD_MS = 10_000;
 
 export class Poller {
-  private waiters = new Set<Waiter>();
+  private waiters = new LinkedMap<Waiter>();
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
   /** The step of the back-off; see `nextPollMs`. */
@@ -86,8 +87,8 @@ export class Poller {
     const position = waiter.lastPosition?.position;
     // With a pool, replies may come out of order, and `all()` may join at an earlier place.
     if (position?.rank === 0 && Number(position.ticket) < Number(first?.lastPosition?.position.ticket))
-      this.waiters = new Set([waiter, ...this.waiters]);
-    else this.waiters.add(waiter);
+      this.prepend(waiter);
+    else this.waiters.push(waiter);
     if (!waiter.joined || position === undefined) void this.poll(waiter);
     else this.schedulePoll(waiter, position);
   }
@@ -109,7 +110,7 @@ export class Poller {
 
   /** For when messages may have been missed, or the queue may have been lost. */
   pollAll(): void {
-    for (const waiter of this.waiters) this.pollAgain(waiter);
+    for (const waiter of this.waiters.keys()) this.pollAgain(waiter);
   }
 
   /**
@@ -119,7 +120,8 @@ export class Poller {
   subscribed(): void {
     const { first, hasDropped } = this;
     this.hasDropped = false;
-    for (const waiter of this.waiters) if (hasDropped || isInFront(waiter, first)) this.pollAgain(waiter);
+    for (const waiter of this.waiters.keys())
+      if (hasDropped || isInFront(waiter, first)) this.pollAgain(waiter);
   }
 
   /** Polls now if the next poll is due within `ms` and no message can reach this process. */
@@ -134,7 +136,13 @@ export class Poller {
   }
 
   get first(): Waiter | undefined {
-    return this.waiters.values().next().value;
+    return this.waiters.first?.key;
+  }
+
+  private prepend(waiter: Waiter): void {
+    const all = [waiter, ...this.waiters.keys()];
+    this.waiters = new LinkedMap();
+    for (const one of all) this.waiters.push(one);
   }
 
   private async poll(waiter: Waiter): Promise<void> {
@@ -181,7 +189,7 @@ export class Poller {
     // But a release may have reserved the lock for one that had just begun to wait
     // (`parts/lock/hand-off.lua`).
     const since = this.clock.now() - RESERVED_MS;
-    for (const waiter of this.waiters) {
+    for (const waiter of this.waiters.keys()) {
       if (waiter === first) continue;
       if (subscribed && waiter.joined) this.pollAgain(waiter);
       else if (!subscribed && waiter.startedAt > since && !waiter.inFlight) void this.poll(waiter);
@@ -239,7 +247,8 @@ export class Poller {
     this.stop();
     this.isRetryDue = false;
     const { first } = this;
-    for (const waiter of this.waiters) if (isInFront(waiter, first) || !waiter.joined) void this.poll(waiter);
+    for (const waiter of this.waiters.keys())
+      if (isInFront(waiter, first) || !waiter.joined) void this.poll(waiter);
     this.schedule(GUARD_MS);
   }
 }

@@ -12,6 +12,7 @@ import type { Session } from '../session/session.ts';
 import type { Requestable } from '../store/target.ts';
 import { backgroundTimeout } from '../util/background.ts';
 import { setBounded } from '../util/bounded-map.ts';
+import { LinkedMap } from '../util/linked-map.ts';
 import { withoutSecrets } from '../util/messages.ts';
 import { CALLS_SHARE_WORK } from '../util/runtime.ts';
 import { Poller } from './poller.ts';
@@ -47,9 +48,9 @@ export class Waiters implements WaiterHost {
   private readonly pollers = new Map<string, Poller>();
   private readonly connection: SubscriberConnection;
   /** When a wait for each key last ended; the oldest first. */
-  private readonly lastWaits = new Map<string, number>();
+  private readonly lastWaits = new LinkedMap<string, number>(MAX_REMEMBERED);
   /** Acquires that have ended, by holderId; the oldest first. */
-  private readonly past = new Map<string, PastWait>();
+  private readonly past = new LinkedMap<string, PastWait>(MAX_REMEMBERED);
   private forgetTimer: NodeJS.Timeout | undefined;
   /** Why messages did not arrive, the last time that happened. */
   private subscribeError: unknown;
@@ -192,27 +193,23 @@ export class Waiters implements WaiterHost {
     poller?.remove(waiter);
     if (poller?.size === 0) this.pollers.delete(key);
     // A waiter that has only seen failures says nothing about the lock.
-    if (waiter.lastPosition !== undefined || waiter.grant !== undefined) this.noteWait(key);
-  }
-
-  private noteWait(key: string): void {
-    this.lastWaits.delete(key);
-    setBounded(this.lastWaits, key, this.session.clock.now(), MAX_REMEMBERED);
+    if (waiter.lastPosition !== undefined || waiter.grant !== undefined)
+      this.lastWaits.push(key, this.session.clock.now());
   }
 
   private remember({ holderId, target, grant }: Waiter): void {
     // On Cloudflare Workers, no message arrives, and each wait would leave a timer behind.
     if (!CALLS_SHARE_WORK) return;
     const now = this.session.clock.now();
-    this.past.set(holderId, { target, token: grant?.fencingToken, until: now + REMEMBER_MS });
+    this.past.push(holderId, { target, token: grant?.fencingToken, until: now + REMEMBER_MS });
     this.forgetOld();
   }
 
   private forgetOld(): void {
     const now = this.session.clock.now();
-    for (const [oldest, { until }] of this.past) {
-      if (until > now && this.past.size <= MAX_REMEMBERED) break;
-      this.past.delete(oldest);
+    for (let oldest = this.past.first; oldest !== undefined; oldest = this.past.first) {
+      if (oldest.value.until > now) break;
+      this.past.delete(oldest.key);
     }
     if (this.past.size === 0) this.lastWaits.clear();
     else if (!this.session.closed)
