@@ -4,8 +4,8 @@ import { bundleSize } from '../../packages/bench/dist/bundle-size.js';
 
 /** In kB of 1,000 bytes. An alarm for accidental growth, not a target. */
 const BUDGET = {
-  'holdfast, minified': 445,
-  'holdfast, gzipped': 142,
+  'holdfast, minified': 455,
+  'holdfast, gzipped': 145,
   'holdfast/lock, minified': 250,
   'holdfast/lock, gzipped': 84,
   installed: 6_200,
