@@ -1,8 +1,11 @@
 /** A `--prefix` that selects another key than the user means. */
+
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
+import { openSession } from '../src/connect/session.ts';
+import { LiveReader } from '../src/top/live.ts';
 import { run } from './support/cli.ts';
 
 let server: RedisProcess;
@@ -46,6 +49,12 @@ describe('a name that repeats the prefix', () => {
     expect((await exports.inspect()).limit).toBe(2);
     for (const command of ['show', 'ls'])
       expect((await cli(`${command} shop:exports --prefix shop`)).stderr).toContain('repeats the prefix');
+  });
+
+  test('the live view gives the right pattern within 80 columns', async () => {
+    await using session = await openSession({ url: server.url, prefix: 'shop' });
+    const { hint } = await new LiveReader(session, 'shop:t*', { maxKeys: 1000, withinMs: 10_000 }).read();
+    expect(hint?.slice(0, 80)).toContain("'t*'");
   });
 
   test('run warns if the other key exists', async () => {

@@ -19,6 +19,12 @@ export function repeatedPrefixHint(
   return hintText(prefix, name, `run ${command}`);
 }
 
+/** For the live view, whose single line has no room for a whole command. */
+export function shortRepeatedPrefixHint({ prefix }: Session, pattern: string): string | undefined {
+  if (!repeats(prefix, pattern)) return undefined;
+  return `the pattern repeats the prefix; pass ${shellWord(pattern.slice(prefix.length))} instead`;
+}
+
 /**
  * For `run`, whose lock is normally idle. It warns only if the name exists as a key, because cron would
  * otherwise mail the hint after every run of a job that really has such a name. Never rejects.

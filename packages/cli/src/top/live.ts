@@ -4,7 +4,7 @@ import type { AdminSession } from '../connect/session.ts';
 import { isIdle } from '../inspect/entry.ts';
 import { inspectAll, type Overview, scanServers } from '../inspect/overview.ts';
 import { passPrefixText, prefixesInUse, wrongPrefixHint } from '../inspect/prefixes.ts';
-import { repeatedPrefixHint } from '../inspect/repeated-prefix.ts';
+import { shortRepeatedPrefixHint } from '../inspect/repeated-prefix.ts';
 import type { Bounds } from '../inspect/scan.ts';
 import { Sweep } from './sweep.ts';
 
@@ -49,7 +49,7 @@ export class LiveReader {
     const passMs = passes.every((ms) => ms !== undefined) ? Math.max(...passes) : undefined;
     const isPartial = scan.cut !== undefined;
     const needsHint = session.prefix === '' ? isPartial : seen.entries.length === 0;
-    const repeated = seen.entries.every(isIdle) ? repeatedPrefixHint(session, 'top', [pattern]) : undefined;
+    const repeated = seen.entries.every(isIdle) ? shortRepeatedPrefixHint(session, pattern) : undefined;
     return {
       ...seen,
       partial: isPartial ? { passMs } : undefined,
