@@ -176,3 +176,35 @@ test('a comment silences a flag', async () => {
   const text = inline([CHECK, `${WRITE} // holdfast-ignore possible-lock: cleared at startup`, REMOVE]);
   expect(doubtsOf(await scanFiles({ 'a.js': text }))).toEqual([]);
 });
+
+const MEMBER = ["sismember('sites', id)", "sadd('sites', id)", "srem('sites', id)"] as const;
+
+test.for<Commands>([
+  MEMBER,
+  ["smembers('sites').includes(id)", "sadd('sites', id)", "srem('sites', id)"],
+  ["hget('site', 'backup')", "hset('site', { by: id, backup: 1 })", "hdel('site', 'backup')"],
+  ["hget('backup', 'state')", "hset('backup', 'state', 'active')", "del('backup')"],
+])('%s, %s and %s around the work are a possible lock without a timeout', async ([check, write, remove]) => {
+  const text = `export async function backUp(id) {
+  if (await redis.${check}) return;
+  await redis.${write};
+  await copyFiles();
+  await redis.${remove};
+}`;
+  expect(await listed({ 'a.js': text })).toMatchObject([ENDLESS]);
+});
+
+test.for([
+  [KEY, '} else'],
+  [KEY, 'return; }'],
+  [MEMBER, '} else'],
+  [MEMBER, 'return; }'],
+] as const)('a toggle is not a flag: %j', async ([[check, write, remove], otherwise]) => {
+  const text = `export async function toggle(id) {
+  if (!(await redis.${check})) {
+    await redis.${write};
+    await reply('on');
+  ${otherwise} await redis.${remove};
+}`;
+  expect(await listed({ 'a.js': text })).not.toMatchObject([ENDLESS]);
+});

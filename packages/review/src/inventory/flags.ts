@@ -7,7 +7,7 @@ import type { SymbolTable } from '../analysis/symbols.ts';
 import { pattern, unknown } from '../analysis/value.ts';
 import type { Verdict } from '../rules/judge.ts';
 import type { Code, Fn } from '../syntax/code.ts';
-import { namesIn, walk } from '../syntax/walk.ts';
+import { namesIn, parts, walk } from '../syntax/walk.ts';
 import { DURATION, IN_PROGRESS, LOCK, OFF, REDIS, RELEASE, words } from '../vocabulary.ts';
 import { literalOf } from './keys.ts';
 import { verbOfCall } from './patterns.ts';
@@ -27,7 +27,7 @@ interface FlagCommands {
 const COMMANDS = new Map<string, FlagCommands>([
   ['set', { operands: 2, reads: /^(get|exists)$/, removes: /^(get)?del$/ }],
   ['hset', { operands: 3, reads: /^(h|hash )?(get|exists)\b/, removes: /^hdel$/ }],
-  ['sadd', { operands: 2, reads: /^(s? ?is ?member|set contains)\b/, removes: /^srem$/ }],
+  ['sadd', { operands: 2, reads: /^(s? ?is ?member|smembers|set contains)\b/, removes: /^srem$/ }],
 ]);
 
 const CLIENT = /\b(r|rds|db|client|conn|connection)\b/;
@@ -68,14 +68,26 @@ export function withEndlessFlags(
 function isEndlessFlag(write: Site, sites: Sites, symbols: SymbolTable): boolean {
   const commands = COMMANDS.get(write.verb);
   if (commands === undefined || !goesToRedis(write, symbols)) return false;
-  const value = valueWithoutExpiry(write, commands);
+  return storedBy(write, commands).some(({ field, value }) =>
+    isUsedAsFlag({ ...write, field }, value, commands, sites),
+  );
+}
+
+function isUsedAsFlag(write: Site, value: Code, commands: FlagCommands, sites: Sites): boolean {
   const onKey = sites.onKey(write);
-  if (value === undefined || onKey.some(({ verb }) => /expire|^(in|de)cr/.test(verb))) return false;
+  if (onKey.some(({ verb }) => /expire|^(in|de)cr/.test(verb))) return false;
   const onFlag = onKey.filter((one) => isSameFlag(write, one));
   const reads = onFlag.filter(({ verb, reply }) => commands.reads.test(verb) && reply !== 'ignored');
   const removals = onFlag.filter(
     ({ verb, fn, line }) => commands.removes.test(verb) && (fn !== write.fn || line >= write.line),
   );
+  // Here the whole hash or set may be deleted, which elsewhere is just the end of a record.
+  const enclosesWork =
+    reads.some(({ fn, line, reply }) => fn === write.fn && line <= write.line && reply === 'tested') &&
+    [...removals, ...onKey.filter(({ verb }) => verb === 'del')].some(
+      (one) => one.fn === write.fn && !toggles(write, one) && followsWork(one, onKey, sites, write.line),
+    );
+  if (enclosesWork && (write.verb === 'sadd' || storesMark(value, write, sites))) return true;
   if (reads.length === 0 || removals.length === 0) return false;
 
   const withCallers = (site: Site): Use[] => [site, ...sites.usesOf(site.fn)];
@@ -94,7 +106,7 @@ function isEndlessFlag(write: Site, sites: Sites, symbols: SymbolTable): boolean
   // A cache or a record stores what the code has computed.
   const isMark = write.verb !== 'sadd' && storesMark(value, write, sites);
   if (isNamed) return isMark || guarded.length > 0 || write.verb === 'sadd';
-  const releases = removals.flatMap(withCallers);
+  const releases = removals.filter((one) => !toggles(write, one)).flatMap(withCallers);
   if (isMark) return guarded.length > 0 && releases.some((one) => endsWork(one, onKey, sites));
   // Sets and records are checked, added to and deleted all the time, but not in a `finally`.
   return releases.some((one) => guarded.some(({ fn }) => fn === one.fn) && runsOnExit(one));
@@ -122,9 +134,27 @@ function addsExpiry({ parameters, body }: Fn): boolean {
 const isOff = (code: Code): boolean => code.is === 'constant' && OFF.test(String(code.value ?? ''));
 
 /** What the command stores, unless it has options. go-redis spells "no expiry" as a final 0. */
-function valueWithoutExpiry({ call }: Site, { operands }: FlagCommands): Code | undefined {
+function storedBy({ call, verb, field }: Site, { operands }: FlagCommands): { field: string; value: Code }[] {
+  const [, fields, ...rest] = operandsOf(call);
+  if (verb === 'hset' && fields?.is === 'object' && rest.length === 0)
+    return fields.entries.flatMap(([name, value]) =>
+      name.is === 'constant' && !isOff(value) ? { field: String(name.value), value } : [],
+    );
   const [value, ...options] = operandsOf(call).slice(operands - 1);
-  return value && !value.spread && !isOff(value) && options.every(isOff) ? value : undefined;
+  return value && !value.spread && !isOff(value) && options.every(isOff) ? [{ field, value }] : [];
+}
+
+/** Whether a function either sets or removes it, but never both. */
+function toggles(write: Site, removal: Site): boolean {
+  if (write.fn !== removal.fn || runsOnExit(removal)) return false;
+  const has = (code: Code | undefined, site: Site): boolean =>
+    code !== undefined && (code === site.call || parts(code).some((one) => has(one, site)));
+  let found = false;
+  walk(write.fn.body, (code) => {
+    if (code.is !== 'if' || !has(code.then, write) || has(code.then, removal)) return;
+    found ||= has(code.else, removal) || parts(code.then).at(-1)?.is === 'return';
+  });
+  return found;
 }
 
 /** Takes two commands on one key. A key that is a parameter says nothing about other functions. */
@@ -168,8 +198,15 @@ function runsOnExit({ fn, line }: Use): boolean {
 
 /** Whether a removal follows other work, or is in a function that is called when work has ended. */
 function endsWork(removal: Use, onKey: readonly Site[], sites: Sites): boolean {
-  const { fn, line } = removal;
-  if (runsOnExit(removal) || [FINISH, RELEASE].some((one) => one.test(words(fn.name)))) return true;
+  return (
+    runsOnExit(removal) ||
+    [FINISH, RELEASE].some((one) => one.test(words(removal.fn.name))) ||
+    followsWork(removal, onKey, sites)
+  );
+}
+
+/** Whether its function does other work before it, and after the line `since`. */
+function followsWork({ fn, line }: Use, onKey: readonly Site[], sites: Sites, since = 0): boolean {
   const isWork = (code: Code): boolean =>
     code.is === 'call'
       ? verbOfCall(code, code.name) === undefined &&
@@ -183,7 +220,9 @@ function endsWork(removal: Use, onKey: readonly Site[], sites: Sites): boolean {
   let follows = false;
   walk(fn.body, (code) => {
     const steps = code.is === 'block' ? code.items : code.is === 'call' ? [code] : [];
-    follows ||= steps.some((step) => step.line < line && !ownLines.includes(step.line) && isWork(step));
+    follows ||= steps.some(
+      (step) => step.line > since && step.line < line && !ownLines.includes(step.line) && isWork(step),
+    );
   });
   return follows;
 }
