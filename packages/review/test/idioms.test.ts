@@ -124,3 +124,105 @@ test.for([
 }`;
   expect(await verdictOn('a.kt', code)).toBe(verdict);
 });
+
+test.for([
+  [
+    'an acquire that a timer delays',
+    `let got = false; await ${promise(`setTimeout(async () => { got = await ${SET}; resolve(); }, jitter());`)}; if (!got) return;`,
+    'blind-delete',
+  ],
+  [
+    'a refusal that a timer turns into an error',
+    `if (!(await ${SET})) await ${promise(TIMER)};`,
+    'blind-delete',
+  ],
+  [
+    '`Promise.any` with a timer',
+    `if (!(await Promise.any([${SET}, ${promise(TIMER)}]))) return;`,
+    'blind-delete',
+  ],
+  [
+    'a wait for an event, with a deadline',
+    `await ${promise(`${TIMER} redis.once('ready', resolve);`)}; if (!(await ${SET})) return;`,
+    'blind-delete',
+  ],
+  [
+    'a race with a timer and an abort signal',
+    `${TRY_LOCK} if (!(await Promise.race([tryLock(token), ${promise(TIMER)}, once(signal, 'abort')]))) return;`,
+    'blind-delete',
+  ],
+  [
+    'a rejection handler that reports success',
+    `if (!(await ${promise(`${SET}.then(resolve, () => resolve(true));`)})) return;`,
+    'blind-delete,fails-open',
+  ],
+  [
+    'a rejection handler that reports a refusal',
+    `if (!(await ${promise(`${SET}.then(resolve, () => resolve(false));`)})) return;`,
+    'blind-delete',
+  ],
+] as const)('%s is traced', async ([, acquire, verdict]) => {
+  const code = `export async function job(token) {
+  ${acquire}
+  try { await pay(); } finally { await redis.del('lock:a'); }
+}`;
+  expect(await verdictOn('a.js', code)).toBe(verdict);
+});
+
+test.for([
+  ['\ninclude Endless\ninclude Timed', 'yes'],
+  ['\ninclude Timed\ninclude Endless', 'no'],
+  ['\ninclude Timed, Endless', 'yes'],
+  [' < Base\ninclude Timed', 'yes'],
+  ['\ninclude Cache::Settings', 'no'],
+  ['\ninclude Billing::Settings', 'unknown'],
+  ['\ninclude Settings', 'unknown'],
+  ['\ninclude Endless::Other', 'unknown'],
+] as const)(
+  "Ruby's method lookup for `class Payout%j` gives the timeout %s",
+  async ([ancestors, timeout]) => {
+    const ttl = (value: string): string => `\ndef ttl\n${value}\nend\nend`;
+    const { inventory } = await scanFiles({
+      'a.rb': `class Base${ttl('nil')}
+module Endless${ttl('nil')}
+module Cache
+module Settings${ttl('nil')}
+end
+module Jobs
+module Timed${ttl('30')}
+end
+module Jobs
+class Payout${ancestors}
+def with_lock(token)
+  return unless $redis.set("lock:payout", token, nx: true, ex: ttl)
+  yield
+  $redis.eval(${UNLOCK}, keys: ["lock:payout"], argv: [token])
+end
+end
+end`,
+    });
+    expect(inventory).toMatchObject([{ timeout }]);
+  },
+);
+
+test.for([
+  ['raise', 'blind-delete'],
+  ['fail Busy', 'blind-delete'],
+  ['abort "busy"', 'blind-delete'],
+  ['exit', 'blind-delete'],
+  ['exit 1', 'blind-delete'],
+  ['warn "busy"', 'blind-delete,releases-others-lock'],
+] as const)('a refused Ruby caller that runs `%s`: %s', async ([reaction, verdict]) => {
+  const code = `def grab_lock
+  $redis.set("lock:payout", SecureRandom.uuid, nx: true, ex: 60)
+end
+def settle
+  ${reaction} unless grab_lock
+  begin
+    Bank.pay(1)
+  ensure
+    $redis.del("lock:payout")
+  end
+end`;
+  expect(await verdictOn('a.rb', code)).toBe(verdict);
+});

@@ -1,4 +1,5 @@
 /** Standard library functions that matter to a lock: random values, clocks, strings and conversions. */
+import type { Language } from '../syntax/code.ts';
 import { withAmount } from './amount.ts';
 import { COLLECTION } from './command.ts';
 import { winnerOf } from './promises.ts';
@@ -31,6 +32,13 @@ export function isLogging(name: string, of: Value | undefined): boolean {
   return LOGGING.test(name) || isLogger(of);
 }
 
+/** Ruby leaves the program with an exception, and Flask and Laravel end a request with one. */
+export function alwaysThrows(name: string, language: Language): boolean {
+  return language === 'ruby'
+    ? /^(raise|fail|abort|exit)$/.test(name)
+    : name === 'abort' && /^(python|php)$/.test(language);
+}
+
 const qualified = (name: string, of: Value | undefined): string =>
   of?.is === 'unknown' ? `${of.name}.${name}` : name;
 
@@ -44,7 +52,7 @@ export function known(name: string, of: Value | undefined, args: readonly Arg[])
   if (of?.is === 'random') return of;
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);
-  if (whole === 'Promise.race' && values[0]?.is === 'list') return winnerOf(values[0].items);
+  if (/^Promise\.(race|any)$/.test(whole) && values[0]?.is === 'list') return winnerOf(values[0].items);
   if (name === 'negate') return unknown(`-${identity(values[0] ?? NULL)}`);
   if (/^(Date|moment|dayjs)$/.test(name)) return values[0] ?? { is: 'clock' };
   if (

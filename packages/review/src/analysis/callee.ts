@@ -3,6 +3,7 @@
 import { basename, dirname } from 'node:path';
 import { RAW } from '../inventory/patterns.ts';
 import type { Call, Class, Code, Fn, Parameter } from '../syntax/code.ts';
+import { inheritsFrom, namesModule } from './ancestors.ts';
 import { verbOf } from './command.ts';
 import type { Scope } from './scope.ts';
 import { COMMON_NAME, type SymbolTable } from './symbols.ts';
@@ -68,8 +69,9 @@ export function methodOf(
   const all = symbols.functions(name, scope.unit);
   const related: ((other: Class, fn: Fn) => boolean)[] = [
     (other) => other === owner,
+    ...owner.mixins.map((one) => (other: Class) => namesModule(one, owner, other)),
     (other) => owner.parents.includes(other.name),
-    (other, fn) => other.parents.includes(owner.name) && isOnRedis(symbols, fn),
+    (other, fn) => inheritsFrom(other, owner) && isOnRedis(symbols, fn),
   ];
   for (const isRelated of related) {
     const overloads = all.filter((fn) => fn.owner !== undefined && isRelated(fn.owner, fn));

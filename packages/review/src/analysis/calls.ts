@@ -21,7 +21,7 @@ import { entry } from './operators.ts';
 import { originAfter, riskiest, withOrigin } from './origin.ts';
 import { storeOf } from './other-store.ts';
 import type { Outcome } from './outcome.ts';
-import { settle } from './promises.ts';
+import { asCatch, settle } from './promises.ts';
 import type { Scope, State } from './scope.ts';
 import { NO_EVENTS } from './scope.ts';
 import { type Script, scriptArguments, scriptOf } from './script.ts';
@@ -38,6 +38,8 @@ const RUNS =
 export function call(interpreter: Interpreter, call: Call, state: State, scope: Scope): Outcome[] {
   if (/^(catch|catchError|onErrorReturn|onErrorResume|getOrElse|getOrDefault)$/.test(call.name) && call.of)
     return runCatches(interpreter, call, state, scope);
+  const caught = asCatch(interpreter, call, state, scope);
+  if (caught !== undefined) return runCatches(interpreter, caught, state, scope);
   if (call.name === 'runCatching' || (call.name === 'finally' && call.of))
     return runWrapped(interpreter, call, state, scope);
   const deferred = deferredBy(call);

@@ -17,6 +17,7 @@ import { runLoop } from './loop.ts';
 import { Names } from './names.ts';
 import { joined, part } from './operators.ts';
 import { mergePaths, type Outcome } from './outcome.ts';
+import { afterStatement } from './promises.ts';
 import { events, note, type Scope, START, type State } from './scope.ts';
 import { Sender } from './send.ts';
 import { isOversized } from './size.ts';
@@ -365,12 +366,16 @@ export class Interpreter {
     return step(0, [], state);
   }
 
+  #statement(code: Code, state: State, scope: Scope): Outcome[] {
+    return this.run(code, state, scope).map((one) => afterStatement(code, one));
+  }
+
   #block(items: readonly Code[], state: State, scope: Scope): Outcome[] {
     let active: Outcome[] = [{ how: 'on', value: NULL, state }];
     const ended: Outcome[] = [];
     for (const item of items) {
       if (isLogStatement(item)) continue;
-      const next = active.flatMap((one) => this.run(item, one.state, scope));
+      const next = active.flatMap((one) => this.#statement(item, one.state, scope));
       ended.push(...next.filter(({ how }) => how !== 'on'));
       active = mergePaths(next.filter(({ how }) => how === 'on'));
 

@@ -2,7 +2,7 @@
 
 import type { Code } from '../syntax/code.ts';
 import { compare, decide } from './branches.ts';
-import { compared, known, presence } from './builtins.ts';
+import { alwaysThrows, compared, known, presence } from './builtins.ts';
 import { decided } from './conditions.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
@@ -35,8 +35,7 @@ export function languageCall(
   if (name === 'then' && of !== undefined && first?.is === 'settler')
     return on(NULL, settle(interpreter, first, of, state, scope, line));
   if (of !== undefined && /^(filter|sort|compact|flat|flatten)$/.test(name)) return on(of);
-  // Flask and Laravel end the request with an exception.
-  if (name === 'abort' && of === undefined && /^(python|php)$/.test(scope.unit.language))
+  if (of === undefined && alwaysThrows(name, scope.unit.language))
     return interpreter.run({ is: 'throw', line }, state, scope);
   if (name === 'bind' && of?.is === 'function') return on(of);
   if (call.of?.is === 'name' && of?.is === 'list' && /^(push|append|add|Add)$/.test(name))

@@ -3,6 +3,8 @@
 import type { Class, Code, Fn, Parameter, Unit } from '../syntax/code.ts';
 import { DURATION, REDIS } from '../vocabulary.ts';
 import { amountOf, amountOfType, weakest, withAmount, withDefault } from './amount.ts';
+import { ancestorNames, inheritsFrom } from './ancestors.ts';
+import { alwaysThrows } from './builtins.ts';
 import { methodOf } from './callee.ts';
 import { call } from './calls.ts';
 import { COLLECTION } from './command.ts';
@@ -69,7 +71,7 @@ export class Names {
         ? (methodOf(this.#interpreter.symbols, scope.class, name, scope) ??
           this.#interpreter.symbols.function(name, scope.unit))
         : undefined;
-    if (method !== undefined)
+    if (method !== undefined || (scope.unit.language === 'ruby' && alwaysThrows(name, 'ruby')))
       return call(this.#interpreter, { is: 'call', name, args: [], line }, state, scope);
     const constant = this.constantNamed(name, scope);
     if (constant !== undefined) return on(constant);
@@ -281,7 +283,9 @@ export class Names {
       one?.fields.has(name) === true || one?.types.has(name) === true;
     const parent = declares(owner)
       ? undefined
-      : owner.parents.map((one) => this.#interpreter.symbols.class(one, scope.unit)).find(declares);
+      : ancestorNames(owner)
+          .map((one) => this.#interpreter.symbols.class(one, scope.unit))
+          .find((one) => one && declares(one) && inheritsFrom(owner, one));
     if (parent !== undefined) return this.field(name, state, { ...scope, class: parent });
     if (owner.settings.has(name)) return { is: 'unknown', name, amount: 'number', origin: 'setting' };
     const type = owner.types.get(name);
@@ -294,7 +298,7 @@ export class Names {
       DURATION.test(name) &&
       !instance?.class.setUp &&
       instance?.class.parameters.length === 0 &&
-      instance.class.parents.includes(owner.name);
+      inheritsFrom(instance.class, owner);
     const self = instance?.class === owner || inherits ? instance : undefined;
     const derivation = derivationOf(owner, name);
     if (derivation !== undefined && !this.#making.has(derivation.code)) {

@@ -1,6 +1,8 @@
 /** JavaScript's promises. The analysis has no `await`, so a promise evaluates to what it settles with. */
 
-import { callStack } from './event.ts';
+import type { Call, Code } from '../syntax/code.ts';
+import { namesIn } from '../syntax/walk.ts';
+import { callStack, type Event } from './event.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import type { Outcome } from './outcome.ts';
@@ -13,8 +15,23 @@ type Settler = Extract<Value, { is: 'settler' }>;
 /** A promise that only a timer settles, by rejecting it. */
 const DEADLINE: Value = { is: 'made', name: 'a deadline', args: [], line: 0 };
 
+/** A deadline whose `resolve` is handed to other code, such as an event emitter. */
+const TIMED_WAIT: Value = { ...DEADLINE };
+
+function deadlineOf(executor: Value): Value {
+  if (executor.is !== 'function') return TIMED_WAIT;
+  const { body, parameters } = executor.fn;
+  return namesIn(body).some((name) => name === parameters[0]?.name) ? TIMED_WAIT : DEADLINE;
+}
+
 /** What a timer settles a promise with is kept apart, because a reply usually comes first. */
 const late = (slot: string): string => `late ${slot}`;
+
+function attemptBetween(before: State, after: State): Extract<Event, { what: 'acquire' }> | undefined {
+  return events(after)
+    .slice(events(before).length)
+    .findLast((event) => event.what === 'acquire');
+}
 
 /** A call of `resolve` or `reject`. */
 export function settle(
@@ -38,9 +55,10 @@ export function withLateRejection(callback: Value | undefined, state: State): St
 
 /**
  * A timer that settles a promise fires last or never, so the code that handles the reply does not see what it
- * assigns, such as `timedOut = true`.
+ * assigns, such as `timedOut = true`. A timer that acquires the lock is a delay, not a deadline.
  */
 export function afterTimer(before: State, after: State): State {
+  if (attemptBetween(before, after)) return after;
   for (let one = after.variables; one && one !== before.variables; one = one.before)
     if (one.key.startsWith(late('')))
       return set({ ...after, variables: before.variables }, one.key, one.value);
@@ -77,21 +95,47 @@ export function runExecutor(
   return invokeValue(interpreter, executor, settlers, state, scope, line).map((one) => {
     const value = get(one.state, resolved) ?? get(one.state, late(resolved));
     const timeout = get(one.state, late(rejected));
-    const attempt = events(one.state)
-      .slice(events(state).length)
-      .findLast((event) => event.what === 'acquire');
+    const attempt = attemptBetween(state, one.state);
     const isWaiting = attempt !== undefined && attempt.got !== 'yes' && value === undefined;
     const error = get(one.state, rejected) ?? (isWaiting ? timeout : undefined);
     if (error !== undefined) return { ...one, how: 'throw', value: error };
     if (one.how !== 'on') return one;
     // A refusal that leaves the promise pending waits for a retry, so the caller does not continue.
     if (isWaiting) return { ...one, how: 'throw', state: { ...one.state, truncated: true } };
-    return { ...one, value: value ?? (timeout && !attempt ? DEADLINE : unknown('promise')) };
+    return { ...one, value: value ?? (timeout && !attempt ? deadlineOf(executor) : unknown('promise')) };
   });
 }
 
 /** The result of `Promise.race`, if it only limits the time that a command or a call may take. */
 export function winnerOf(racers: readonly Value[]): Value | undefined {
-  const others = racers.filter((one) => one !== DEADLINE);
-  return others.length === 1 && racers.length > 1 ? others[0] : others.find(({ is }) => is === 'reply');
+  const others = racers.filter((one) => one !== DEADLINE && one !== TIMED_WAIT);
+  // A further racer that cannot be traced, such as an abort signal, is another way to give up.
+  const traced = others.length > 1 ? others.filter(({ is }) => is !== 'unknown') : others;
+  return traced.length === 1 && others.length < racers.length
+    ? traced[0]
+    : others.find(({ is }) => is === 'reply');
+}
+
+/** A call whose result is not kept, and which does not merely attach a handler. */
+function isBareCall(code: Code | undefined): boolean {
+  if (code?.is === 'if') return isBareCall(code.then) || isBareCall(code.else);
+  return code?.is === 'call' && !/^(then|catch|finally)$/.test(code.name);
+}
+
+/** A statement that awaits a deadline outside a race can only throw. */
+export function afterStatement(statement: Code, outcome: Outcome): Outcome {
+  return outcome.value === DEADLINE && outcome.how === 'on' && isBareCall(statement)
+    ? { ...outcome, how: 'throw', value: { is: 'error' } }
+    : outcome;
+}
+
+/** `then(resolve, () => …)` as `then(resolve).catch(() => …)`, which is the same because `resolve` never throws. */
+export function asCatch({ names }: Interpreter, call: Call, state: State, scope: Scope): Call | undefined {
+  if (call.name !== 'then') return undefined;
+  const [first, handler] = call.args;
+  return first?.value.is === 'name' &&
+    handler?.value.is === 'function' &&
+    names.variable(first.value.name, state, scope)?.is === 'settler'
+    ? { ...call, name: 'catch', of: { ...call, args: [first] }, args: [handler] }
+    : undefined;
 }

@@ -67,7 +67,9 @@ export function scriptEntry(
     owner: {
       name: holder,
       line,
+      path: [],
       parents: [],
+      mixins: [],
       parameters: [],
       fields: new Map(),
       types: new Map(),

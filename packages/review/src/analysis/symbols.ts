@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import { push } from '../multimap.ts';
 import type { Class, Code, Fn, Unit } from '../syntax/code.ts';
 import { parts, walk } from '../syntax/walk.ts';
+import { ancestorNames } from './ancestors.ts';
 import { verbOf } from './command.ts';
 import { LUA } from './script.ts';
 
@@ -212,7 +213,7 @@ export class SymbolTable {
     for (const fn of unit.functions) if (fn.owner !== undefined) walk(fn.body, visit);
     for (const one of unit.classes) {
       this.#owners.set(one, unit);
-      for (const parent of one.parents) push(this.#children, scoped(parent, unit), one);
+      for (const parent of ancestorNames(one)) push(this.#children, scoped(parent, unit), one);
       for (const [name, type] of one.types) push(this.#fieldTypes, scoped(name, unit), type);
       for (const [name, code] of one.fields) define(name, code);
     }

@@ -127,7 +127,11 @@ export interface Fn {
 export interface Class {
   readonly name: string;
   readonly line: number;
+  /** The names of the enclosing classes and modules, and then its own. */
+  readonly path: readonly string[];
   readonly parents: readonly string[];
+  /** Ruby's included modules as they are written, in the order of method lookup. */
+  readonly mixins: readonly string[];
   /** Constants and field initialisers, including assignments in the constructor. */
   readonly fields: Map<string, Code>;
   readonly types: Map<string, string>;

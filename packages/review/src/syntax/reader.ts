@@ -131,14 +131,16 @@ export class Reader {
   class(
     name: string,
     line: number,
-    about: Partial<Pick<Class, 'parents' | 'parameters'>>,
+    about: Partial<Pick<Class, 'path' | 'parents' | 'mixins' | 'parameters'>>,
     body: () => void,
   ): Code {
-    const { parents = [], parameters = [] } = about;
+    const { path = [name], parents = [], mixins = [], parameters = [] } = about;
     const declared: Class = {
       name,
       line,
+      path: [...(this.#owner?.path ?? []), ...path],
       parents,
+      mixins,
       parameters,
       fields: new Map(),
       types: new Map(),

@@ -111,19 +111,23 @@ const methodRule: Rule = (tree, reader) => {
   });
 };
 
-/** The superclass and the included modules. */
-function parentsOf(tree: Tree, reader: Reader): string[] {
-  const modules = (field(tree, 'body')?.children ?? [])
+/** A module overrides those that earlier statements have included. */
+function mixinsOf(tree: Tree, reader: Reader): string[] {
+  return (field(tree, 'body')?.children ?? [])
     .filter((one) => /^(include|prepend|extend)$/.test(reader.text(field(one, 'method'))))
-    .map((one) => field(one, 'arguments'));
-  return [field(tree, 'superclass'), ...modules].flatMap((one) => reader.text(one).match(/\w+/g) ?? []);
+    .toReversed()
+    .flatMap((one) => reader.text(field(one, 'arguments')).match(/[\w:]+/g) ?? []);
 }
 
 const classRule: Rule = (tree, reader) =>
   reader.class(
     reader.text(field(tree, 'name')).split('::').at(-1) ?? '',
     tree.line,
-    { parents: parentsOf(tree, reader) },
+    {
+      path: reader.text(field(tree, 'name')).match(/\w+/g) ?? [],
+      parents: reader.text(field(tree, 'superclass')).match(/\w+/g) ?? [],
+      mixins: mixinsOf(tree, reader),
+    },
     () => {
       for (const one of named(field(tree, 'body') ?? { ...tree, children: [] })) {
         const node = reader.code(one);
