@@ -4,6 +4,7 @@ import { blocked } from './blocked.ts';
 import { calm } from './calm.ts';
 import { clocks } from './clocks.ts';
 import { cluster } from './cluster.ts';
+import { congestion } from './congestion.ts';
 import { connections } from './connections.ts';
 import { controls } from './controls.ts';
 import { deployments } from './deployments.ts';
@@ -36,6 +37,7 @@ export const scenarios: readonly Scenario[] = [
   stalls,
   abort,
   overload,
+  congestion,
   severalLocks,
   transfers,
   leader,
