@@ -8,7 +8,7 @@ import { messageOf } from './libraries/contender.ts';
 import { installRedlockUniversal } from './libraries/install.ts';
 import { defaultParts, PART_IDS, parts } from './parts/index.ts';
 import { headlineOf } from './report/headline.ts';
-import { save } from './report/save.ts';
+import { save, savePlot } from './report/save.ts';
 import { textOf } from './report/text.ts';
 import { runParts } from './run.ts';
 
@@ -17,6 +17,7 @@ interface Options {
   readonly all?: true;
   readonly json?: true;
   readonly save?: true;
+  readonly asVersion?: string;
   readonly list?: true;
   readonly only: readonly string[];
 }
@@ -38,6 +39,7 @@ const program = new Command('bench')
   .option('--quick', 'run a smoke test; its figures are not meaningful')
   .option('--json', 'print the results as JSON')
   .option('--save', 'save the results in packages/bench/results and update docs/internals/benchmarks.md')
+  .option('--as-version <version>', 'with --save: the version as which this code is released')
   .option('--list', 'list the parts')
   .addHelpText('after', CODES)
   .showHelpAfterError('(see --help)')
@@ -60,6 +62,12 @@ function sinceStart(): string {
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
 }
 
+/** `recordUnhandled` would swallow the error. */
+function fail(error: unknown): never {
+  console.error(`bench: ${messageOf(error)}`);
+  process.exit(1);
+}
+
 recordUnhandled();
 const named = parts.filter(({ id }) => options.all || options.only.includes(id));
 const chosen = named.length > 0 ? named : defaultParts;
@@ -71,15 +79,14 @@ if (chosen.some((part) => !defaultParts.includes(part)))
     progress(`redlock-universal could not be installed: ${messageOf(error)}`),
   );
 const result = await runParts(chosen, { quick: options.quick === true, progress }, (part) => {
-  if (options.save) save(part, PART_IDS);
-}).catch((error: unknown) => {
-  // `recordUnhandled` would swallow it.
-  console.error(`bench: ${messageOf(error)}`);
-  process.exit(1);
-});
+  if (options.save) save({ ...part, version: options.asVersion }, PART_IDS);
+}).catch(fail);
 const { noisy } = headlineOf(result.parts.flatMap(({ tables }) => tables));
 console.log(options.json ? JSON.stringify({ ...result, noisy }, null, 2) : textOf(result));
-if (options.save) process.stderr.write('written: packages/bench/results, docs/internals/benchmarks.md\n');
+if (options.save) {
+  await savePlot(result).catch(fail);
+  process.stderr.write('written: packages/bench/results, docs/internals/benchmarks.md\n');
+}
 const code = result.parts.some(({ failed }) => failed !== undefined) ? 1 : 0;
 // Exit even if a library has left a connection open, but flush stdout first.
 process.stdout.write('', () => process.exit(code));

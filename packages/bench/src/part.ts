@@ -26,6 +26,8 @@ export interface Table {
   readonly aims: readonly Target[];
   /** Explanations of the figures. */
   readonly notes: readonly string[];
+  /** When the server was frozen, in seconds from the start. */
+  readonly frozen?: { readonly from: number; readonly to: number };
 }
 
 export interface Column {
@@ -46,6 +48,8 @@ export interface Row {
   readonly tuned?: true;
   /** By column id. `null` or absent if not measured. */
   readonly figures: Readonly<Record<string, number | null>>;
+  /** The calls that finished in each second of the run, for a plot. */
+  readonly finishedPerSecond?: readonly number[];
   /** A remark, such as an error. */
   readonly word?: string;
 }

@@ -10,6 +10,8 @@ export interface Result {
   readonly date: string;
   /** The commit that was measured, if known. */
   readonly commit?: string | undefined;
+  /** The version as which that commit's library is released, if `--as-version` has named it. */
+  readonly version?: string | undefined;
   readonly quick: boolean;
   readonly machine: Machine;
   /** The load average at the start. */

@@ -97,6 +97,12 @@ test('names the commit that was measured', () => {
     expect(text).toContain('Measured 2026-12-02 at commit abc1234 ');
 });
 
+test('names the measured version, and does not present other builds as a release', () => {
+  const page = '<!-- generated: machine --><!-- end -->';
+  expect(fillPage(page, [{ ...result, version: '1.10.0' }])).toContain(': Holdfast 1.10.0, Node');
+  expect(fillPage(page, [result])).toContain(': a build based on Holdfast 0.1.0, Node');
+});
+
 test('compares a target by the digits that are shown', () => {
   expect(isMet(atLeast('use', 0.9996, 1))).toBe(true);
   expect(isMet(atLeast('use', 0.9994, 1))).toBe(false);

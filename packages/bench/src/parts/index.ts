@@ -1,6 +1,7 @@
 import type { Part } from '../part.ts';
 import { busySemaphore } from './busy-semaphore/busy-semaphore.ts';
 import { dropIns } from './drop-ins.ts';
+import { freeze } from './freeze/freeze.ts';
 import { growth } from './growth.ts';
 import { market } from './market/market.ts';
 import { flood, overload } from './overload/overload.ts';
@@ -25,6 +26,7 @@ export const defaultParts: readonly Part[] = [
 
 export const parts: readonly Part[] = [
   ...defaultParts,
+  freeze,
   flood,
   otherClients,
   tightLoop,

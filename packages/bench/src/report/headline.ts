@@ -16,6 +16,7 @@ const marketLines = (table: string, variant: string): Line[] => [
 
 const LINES: readonly Line[] = [
   ['free lock: acquire and release on a local Redis, µs', 'uncontended', 'pairUs'],
+  ['free lock: acquire and release over a 2 ms round trip, µs', 'uncontended', 'lanUs'],
   ['free lock: server time, µs', 'uncontended', 'serverUs'],
   ['busy lock: mean wait, ms', 'busy', 'mean'],
   ['busy lock: median wait, ms', 'busy', 'p50'],

@@ -17,7 +17,10 @@ export const labelOf = ({ role, label }: Row): string => (role === 'holdfast' ? 
 
 export const atCommit = (commit: string | undefined): string => (commit ? ` at commit ${commit}` : '');
 
-function figureTable(rows: readonly Row[], columns: readonly Column[]): string {
+export const remarksOf = (rows: readonly Row[]): string =>
+  rows.flatMap(({ label, word }) => (word ? [`- ${label}: ${word}`] : [])).join('\n');
+
+export function figureTable(rows: readonly Row[], columns: readonly Column[]): string {
   return markdownTable(
     ['library', ...columns.map(({ label }) => label)],
     rows.map((row) => [labelOf(row), ...columns.map((column) => figureText(row, column))]),
@@ -40,6 +43,5 @@ export function fullReport(results: readonly Result[]): string {
 }
 
 function tableSection({ title, columns, rows, notes }: Table): string[] {
-  const remarks = rows.flatMap(({ label, word }) => (word ? [`- ${label}: ${word}`] : []));
-  return [`### ${title}`, figureTable(rows, columns), remarks.join('\n'), ...notes].filter(Boolean);
+  return [`### ${title}`, figureTable(rows, columns), remarksOf(rows), ...notes].filter(Boolean);
 }

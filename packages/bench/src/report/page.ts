@@ -2,13 +2,19 @@
  * Fills the blocks of the benchmarks' page between `<!-- generated: NAME -->` and `<!-- end -->`. The prose
  * is left alone.
  */
+import type { Table } from '../part.ts';
 import type { Result } from '../run.ts';
 import { figureText } from './figures.ts';
+import { freezeBlock } from './freeze.ts';
 import { headlineOf, noiseText } from './headline.ts';
 import { atCommit, labelOf, markdownTable } from './markdown.ts';
 
+const tablesOf = (results: readonly Result[]): Table[] =>
+  results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables));
+
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
   headline,
+  freeze: (results) => freezeBlock(tablesOf(results)),
   quorum,
   machine,
 };
@@ -25,7 +31,7 @@ export function fillPage(page: string, results: readonly Result[]): string {
 }
 
 function headline(results: readonly Result[]): string {
-  const figures = headlineOf(results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables)));
+  const figures = headlineOf(tablesOf(results));
   return `${markdownTable(figures.head, figures.rows)}\n\n${noiseText(figures)}`;
 }
 
@@ -52,6 +58,7 @@ const TOPICS: Readonly<Record<string, string>> = {
   overload: 'the busy lock, the overload',
   'free-semaphore': 'the free semaphore',
   'busy-semaphore': 'the busy semaphores',
+  freeze: 'the freeze',
   flood: 'the flood',
   'three-nodes': 'the quorum',
   market: 'the marketplace',
@@ -61,12 +68,13 @@ const TOPICS: Readonly<Record<string, string>> = {
 /** One line for each setup, with the figures that come from it. */
 function machine(results: readonly Result[]): string {
   const topics = new Map<string, string[]>();
-  for (const { date, commit, machine, parts } of results) {
+  for (const { date, commit, version, machine, parts } of results) {
     const { cores, cpu, os, server, node, versions } = machine;
     const packages = Object.entries(versions)
       .filter(([name]) => ['ioredis', 'redis-semaphore', 'redlock'].includes(name))
       .map(([name, version]) => `${name} ${version}`);
-    const setup = `Measured ${date}${atCommit(commit)} on ${cores} cores (${cpu}), shared by the server and all clients: ${[`Node ${node}`, os, server, ...packages].join(', ')}.`;
+    const holdfast = version ? `Holdfast ${version}` : `a build based on Holdfast ${versions.holdfast}`;
+    const setup = `Measured ${date}${atCommit(commit)} on ${cores} cores (${cpu}), shared by the server and all clients: ${[holdfast, `Node ${node}`, os, server, ...packages].join(', ')}.`;
     topics.set(setup, [...(topics.get(setup) ?? []), ...parts.map(({ id }) => TOPICS[id] ?? id)]);
   }
   const lines = [...topics].map(([setup, all]) =>

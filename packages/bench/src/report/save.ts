@@ -1,6 +1,8 @@
 /** Saves the results, one file per part, and regenerates the docs from them. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Result } from '../run.ts';
+import { freezeTable, PLOT_FILE } from './freeze.ts';
+import { freezePlot } from './freeze-plot.ts';
 import { fullReport } from './markdown.ts';
 import { fillPage } from './page.ts';
 
@@ -15,6 +17,12 @@ export function save(result: Result, order: readonly string[]): void {
   for (const part of result.parts.filter(({ failed }) => failed === undefined))
     writeFileSync(fileOf(part.id), `${JSON.stringify({ ...result, parts: [part] }, null, 1)}\n`);
   for (const [file, text] of generatedFiles(savedResults(order))) writeFileSync(file, text);
+}
+
+/** Redraws the page's plot, if this run has measured the freeze. */
+export async function savePlot(result: Result): Promise<void> {
+  const table = freezeTable(result.parts.flatMap(({ tables }) => tables));
+  if (table !== undefined) writeFileSync(new URL(PLOT_FILE, PAGE), `${await freezePlot(table)}\n`);
 }
 
 /** One result for each of these parts that has been saved. */

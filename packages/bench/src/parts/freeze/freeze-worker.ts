@@ -1,0 +1,57 @@
+/** Takes free locks with one library at a fixed rate, whether or not the earlier calls have finished. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { recordUnhandled } from '../../bounded.ts';
+import { nowMs, sleepUntil } from '../../clock.ts';
+import { openUse } from '../../libraries/open.ts';
+import { assignment, serve } from '../../serve.ts';
+import { PROMPT_MS, type Second } from './timeline.ts';
+
+export interface Assignment {
+  readonly port: number;
+  readonly contender: string;
+}
+
+export interface Job {
+  /** When to start, on the shared clock. */
+  readonly from: number;
+  readonly seconds: number;
+  readonly perSecond: number;
+  readonly workMs: number;
+}
+
+export interface Reply {
+  readonly timeline: readonly Second[];
+  readonly failed: number;
+  /** The peak resident set size. */
+  readonly peakMb: number;
+}
+
+const { port, contender } = assignment<Assignment>();
+const use = await openUse(port, { contender });
+let serial = 0;
+recordUnhandled();
+
+serve(async ({ from, seconds, perSecond, workMs }: Job): Promise<Reply> => {
+  const timeline = Array.from({ length: seconds }, (): Second => ({ arrived: 0, prompt: 0, finished: 0 }));
+  let failed = 0;
+  const count = (what: keyof Second, atMs: number): void => {
+    const second = timeline[Math.floor(atMs / 1_000)];
+    if (second !== undefined) second[what]++;
+  };
+  const call = async (dueMs: number): Promise<void> => {
+    count('arrived', dueMs);
+    await use(`order:${serial++}`, () => sleep(workMs));
+    const endMs = nowMs() - from;
+    count('finished', endMs);
+    if (endMs - dueMs <= PROMPT_MS) count('prompt', dueMs);
+  };
+  const dueMsOf = (index: number): number => (index * 1_000) / perSecond;
+  const calls = seconds * perSecond;
+  for (let i = 0; i < calls; await sleep(1)) {
+    // The clock is read once per turn, so that a process that has fallen behind still handles its replies.
+    const elapsedMs = nowMs() - from;
+    for (; i < calls && dueMsOf(i) <= elapsedMs; i++) call(dueMsOf(i)).catch(() => failed++);
+  }
+  await sleepUntil(from + seconds * 1_000 + PROMPT_MS);
+  return { timeline, failed, peakMb: (process.resourceUsage().maxRSS * 1_024) / 1e6 };
+});
