@@ -1,4 +1,7 @@
-/** The processes of the sellers and buyers, and the figures of one round. */
+/**
+ * The processes of the sellers and buyers, and the figures of one round. A process for each trader would
+ * multiply the compile time, and compete for the cores.
+ */
 import type { RedisProcess } from '@holdfast/testkit';
 import { Redis } from 'ioredis';
 import type { Link, Network } from '../../link/link.ts';
