@@ -14,6 +14,8 @@ import {
 } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import type { ReleasedBuild } from '../builds.ts';
+import type { Evidence } from '../check/evidence.ts';
+import type { Interval } from '../check/intervals.ts';
 import {
   formatWork,
   isNormal,
@@ -146,13 +148,20 @@ async function run(outage: Outage, seed: number, library?: ReleasedBuild): Promi
   return outcomeAfter(outage, await runTrial(testbed, plan, seed));
 }
 
+/** C17 excuses no stall, since a collapse can cause them. They help to recognise a starved machine. */
+function noteOn(evidence: Evidence, outage: Interval): string {
+  const stallsMs = evidence.gaps.filter(({ to }) => to > outage.from).map(({ from, to }) => to - from);
+  const work = formatWork(workAfter(evidence, outage));
+  return `afterwards, ${work}; the workers stalled for up to ${Math.max(0, ...stallsMs).toFixed(0)} ms`;
+}
+
 /** An outage counts only if the load was served during the warm-up, so that it is what causes a collapse. */
 function outcomeAfter({ what }: Outage, result: Result): Outcome {
   const { evidence } = result;
   const outages = evidence.injections.filter(({ from }) =>
     isNormal(workIn(evidence, { from: 0, to: from - PLAN.warmUpMs / 2 })),
   );
-  const notes = outages.map((outage) => `afterwards, ${formatWork(workAfter(evidence, outage))}`);
+  const notes = evidence.injections.map((outage) => noteOn(evidence, outage));
   return {
     ...outcomeOf({ what, result, notes }),
     hits: [{ fault: 'outage of a server that kept up', hits: outages.length, wanted: 1 }],
