@@ -8,9 +8,13 @@ export async function* arrivals(
 ): AsyncIterable<void> {
   const nextGapMs = (): number => (-Math.log(1 - random.next()) * 1_000) / perSecond;
   const startedAt = performance.now();
+  let elapsedMs = 0;
   for (let atMs = 0; atMs < forMs; atMs += nextGapMs()) {
-    const leftMs = startedAt + atMs - performance.now();
-    if (leftMs > 0) await sleep(leftMs);
+    // This time is updated only after a sleep, so that a process that stays behind still handles its replies.
+    if (atMs > elapsedMs) {
+      await sleep(Math.max(0, startedAt + atMs - performance.now()));
+      elapsedMs = performance.now() - startedAt;
+    }
     yield;
   }
 }
