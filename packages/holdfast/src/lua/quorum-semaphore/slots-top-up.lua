@@ -4,7 +4,7 @@
 -- ARGV[1] leaseValue  the caller's 'holderId:token'
 -- ARGV[2] ttlMs       the length of the lease, from now
 -- ARGV[3] slots       the lease's slots, such as '3,7'
--- Returns 'topped up'
+-- Returns 'topped up', or 'held' if each slot already has this lease or that of another holder
 -- Bundle: full. Sent: by SHA.
 local slotsKey = KEYS[1]
 local leaseValue, ttlMs, slots = ARGV[1], ARGV[2], ARGV[3]
@@ -22,8 +22,12 @@ drop(node, without(slotsOf(node, holder), owned), holder)
 
 -- Take each slot that is free, or has another vote for the same acquire. As in quorum-lock/top-up.lua,
 -- another holder's vote stays.
+local status = 'held'
 for _, lease in ipairs(leasesAt(node, owned)) do
   local isOwnVote = lease.holder == holder and lease.token ~= token
-  if lease.ends <= nowUs or isOwnVote then take(node, lease.slots, holder, token, ttlMs) end
+  if lease.ends <= nowUs or isOwnVote then
+    take(node, lease.slots, holder, token, ttlMs)
+    status = 'topped up'
+  end
 end
-return 'topped up'
+return status

@@ -158,6 +158,7 @@ export class Broadcast<T> implements Timed, Unanswered {
 
   private sendTo(node: QuorumNode, sentAt = this.startedAt): void {
     node.unansweredSince ??= sentAt;
+    node.health.asked(sentAt);
     this.request.send(node.index).then(
       (value) => this.onReply(node, value, sentAt),
       (error: unknown) => this.failed(node, error),

@@ -7,6 +7,13 @@ import { failureError } from '../../failure/explain.ts';
 import type { Clock } from '../../util/clock.ts';
 
 const WARN_AFTER_MS = 10_000;
+/**
+ * A node has room again if it refuses nothing for this long after a write. The write alone proves little:
+ * a full node accepts one whenever a key has expired.
+ */
+const RECOVERY_MS = 2_000;
+/** How long a node that was down gets for the reply that shows that it is back. */
+const REPLY_MS = 1_000;
 
 /** A run of failures of one kind. */
 interface Failing {
@@ -20,11 +27,18 @@ export class NodeHealth {
   private silence: Failing | undefined;
   /** A node that is full or read-only refuses writes, but still replies to other requests. */
   private refusal: Failing | undefined;
+  /** When the run of refusals ends, unless another comes first. */
+  private recoversAt = Infinity;
+  private askedAt = -Infinity;
 
   constructor(
     private readonly clock: Clock,
     private readonly report: (problem: string) => void,
   ) {}
+
+  asked(sentAt: number): void {
+    this.askedAt = sentAt;
+  }
 
   /**
    * @param isWrite whether a node that is full may have refused the request
@@ -33,8 +47,10 @@ export class NodeHealth {
   replied(isWrite: boolean, hasWritten: boolean): void {
     this.silence = undefined;
     if (this.refusal === undefined || !isWrite) return;
+    const now = this.clock.now();
+    if (hasWritten) this.recoversAt = Math.min(this.recoversAt, now + RECOVERY_MS);
     // Under contention, no reply may be certain for a long time.
-    if (hasWritten || this.clock.now() - this.refusal.lastAt >= WARN_AFTER_MS) this.refusal = undefined;
+    if (now - this.refusal.lastAt >= WARN_AFTER_MS) this.refusal = undefined;
   }
 
   /** @param error `undefined` if the node was not asked, because it is down */
@@ -43,16 +59,20 @@ export class NodeHealth {
     // A request that was cancelled before its first attempt had failed says nothing about the node.
     if (error !== undefined && cause === undefined) return;
     const now = this.clock.now();
+    if (now >= this.recoversAt) this.refusal = undefined;
     const silentMs = now - (this.silence?.since ?? now);
     const reason = cause === undefined ? undefined : failureError(cause, undefined, silentMs);
     const kind =
       isWrite && reason !== undefined && !(reason instanceof ConnectionError) ? 'refusal' : 'silence';
     const failing = this[kind] ?? { since: now, lastAt: now, lastError: undefined, isReported: false };
     this[kind] = failing;
+    if (kind === 'refusal') this.recoversAt = Infinity;
     failing.lastAt = now;
     failing.lastError = reason ?? failing.lastError;
     const failedMs = now - failing.since;
     if (failing.isReported || failedMs < WARN_AFTER_MS) return;
+    // A node counts as down until it replies, although it may have returned long before it was asked again.
+    if (error === undefined && now - this.askedAt < REPLY_MS) return;
     // A node that refuses every request has both kinds of failure in one outage.
     const isKnown =
       this.silence?.isReported || (this.refusal?.isReported && now - this.refusal.lastAt < WARN_AFTER_MS);

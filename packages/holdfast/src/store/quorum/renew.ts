@@ -14,8 +14,8 @@ export interface Renewal<T, C> {
   decided(replies: readonly NodeReply<T>[]): boolean;
   /** True if this node lacks a part of what a majority has renewed. */
   lacks(reply: T, confirmed: C): boolean;
-  /** May resolve with false, if the node has written nothing. */
-  topUp(node: number, confirmed: C): Promise<unknown>;
+  /** Resolves with whether the node has written anything. */
+  topUp(node: number, confirmed: C): Promise<boolean>;
   giveBack(node: number): Promise<unknown>;
 }
 
@@ -45,7 +45,7 @@ export async function renewOnAllNodes<T, C>(
     const toppedUp = renewal.topUp(node, confirmed);
     // A process that only renews has no other sign that the node is full.
     toppedUp.then(
-      (hasWritten) => health.replied(true, hasWritten !== false),
+      (hasWritten) => health.replied(true, hasWritten),
       (error: unknown) => health.failed(error, true),
     );
     toppedUp
