@@ -6,7 +6,7 @@ import type { Ballot, Vote } from '../redis/redis-voter.ts';
 import type { AcquireReply, AcquireRequest, CallLimits, ReleaseReply, ReplacedLease } from '../target.ts';
 import { contest } from './contest.ts';
 import type { QuorumParts, Rules } from './rules.ts';
-import { proposed } from './slots.ts';
+import { majoritySlots } from './slots.ts';
 import { isDecided, isYes, majoritySettled, type NodeReply, outcomeOf, valuesOf, verdict } from './votes.ts';
 
 /** A node's reply: `held` if it does not have the detached lease. A lock has a single slot, 0. */
@@ -31,7 +31,7 @@ export function adoptOnAllNodes(
 ): Promise<AcquireReply> {
   const { subject, from, permits, slotted } = adoption;
   const slotsOf = (replies: readonly NodeReply<AdoptVote>[]) =>
-    proposed(replies, (vote) => (vote.kind === 'yes' ? vote.slots : []));
+    majoritySlots(replies, (vote) => (vote.kind === 'yes' ? vote.slots : []));
   const isWon = (replies: readonly NodeReply<AdoptVote>[]) => slotsOf(replies).length >= permits;
   const rules: Rules<Ballot, AdoptVote> = {
     subject,
