@@ -6,7 +6,7 @@ import type { Ballot, Vote } from '../redis/redis-voter.ts';
 import type { AcquireReply, AcquireRequest, CallLimits, ReleaseReply, ReplacedLease } from '../target.ts';
 import { contest } from './contest.ts';
 import type { QuorumParts, Rules } from './rules.ts';
-import { majoritySlots } from './slots.ts';
+import { majoritySlots } from './slot-counts.ts';
 import { isDecided, isYes, majoritySettled, type NodeReply, outcomeOf, valuesOf, verdict } from './votes.ts';
 
 /** A node's reply: `held` if it does not have the detached lease. A lock has a single slot, 0. */

@@ -1,0 +1,80 @@
+/** Counts the nodes' votes for each slot of a semaphore. Pure functions. */
+
+import type { SlotsVote } from '../redis/redis-slots.ts';
+import { countingLimit } from './stored-limits.ts';
+import { majorityOf, type NodeReply, valuesOf } from './votes.ts';
+
+/** The slots that at least `least` nodes report (default: a majority), in ascending order. */
+export function majoritySlots<V>(
+  replies: readonly NodeReply<V>[],
+  slotsOf: (vote: V) => readonly number[],
+  least = majorityOf(replies.length),
+): number[] {
+  const counts = new Map<number, number>();
+  for (const vote of valuesOf(replies))
+    for (const slot of slotsOf(vote)) counts.set(slot, (counts.get(slot) ?? 0) + 1);
+  const enough = [...counts].filter(([, count]) => count >= least).map(([slot]) => slot);
+  return enough.sort((a, b) => a - b);
+}
+
+/** The effective limit for this attempt. If the semaphore is new to all nodes, it is the caller's limit. */
+export function limitOf(replies: readonly NodeReply<SlotsVote>[]): number | undefined {
+  const votes = valuesOf(replies);
+  const counts = countingLimit(
+    votes.map(({ setting }) => setting),
+    majorityOf(replies.length),
+  );
+  return counts?.limit ?? commonLimit(votes);
+}
+
+export function wonSlots(replies: readonly NodeReply<SlotsVote>[]): number[] {
+  return belowLimit(
+    replies,
+    majoritySlots(replies, ({ accepted }) => accepted),
+  );
+}
+
+/** The slots that a majority has accepted or reports as free. */
+export function possible(replies: readonly NodeReply<SlotsVote>[]): number[] {
+  return belowLimit(replies, majoritySlots(replies, availableSlots));
+}
+
+/** The slots that a majority has reserved for the next attempt. */
+export function keptSlots(replies: readonly NodeReply<SlotsVote>[]): number[] {
+  return belowLimit(
+    replies,
+    majoritySlots(replies, ({ accepted, reserved }) => [...accepted, ...reserved]),
+  );
+}
+
+/** Only slots below the limit count: a node that does not know the limit may have accepted others. */
+function belowLimit(replies: readonly NodeReply<SlotsVote>[], slots: number[]): number[] {
+  const limit = slots.length > 0 ? (limitOf(replies) ?? 0) : 0;
+  return slots.filter((slot) => slot < limit);
+}
+
+export function availableSlots({ accepted, free }: SlotsVote): readonly number[] {
+  return [...new Set([...accepted, ...free])];
+}
+
+/** Whether the node has given the caller nothing. */
+export function isRefusal({ accepted, reserved }: SlotsVote): boolean {
+  return accepted.length + reserved.length === 0;
+}
+
+/** Whether `permits` slots could have a majority if `open` more nodes accepted them. */
+export function couldStill(
+  replies: readonly NodeReply<readonly number[]>[],
+  permits: number,
+  open: number,
+): boolean {
+  const majority = majorityOf(replies.length);
+  if (open >= majority) return true;
+  return majoritySlots(replies, (slots) => slots, majority - open).length >= permits;
+}
+
+/** The (lower) median of the nodes' limits, which is that of the majority if there is one. */
+export function commonLimit(votes: readonly { readonly limit: number | undefined }[]): number | undefined {
+  const limits = votes.map(({ limit }) => limit).filter((limit) => limit !== undefined);
+  return limits.sort((a, b) => a - b)[Math.floor((limits.length - 1) / 2)];
+}
