@@ -93,11 +93,12 @@ local function drop(node, slots, holder, areAll)
   end
 end
 
--- Returns a list of the slots' values, then their fences, then `top` and the holder's slots.
+-- Returns a list of the slots' values, then their fences, then `top` and the holder's slots. constants.lua
+-- names the positions.
 local function readSlots(node, slots, holder)
   local count, names = #slots, { unpack(slots) }
-  for i = 1, count do names[count + i] = 'f' .. slots[i] end
-  names[2 * count + 1], names[2 * count + 2] = 'top', '=' .. holder
+  for i = 1, count do names[fenceOffset(count) + i] = 'f' .. slots[i] end
+  names[topFenceAt(count)], names[holderSlotsAt(count)] = 'top', '=' .. holder
   return redis.call('hmget', node.key, unpack(names))
 end
 
@@ -129,13 +130,13 @@ local function take(node, slots, holder, token, leaseMs, stored)
   if count == 0 then return end
   stored = stored or readSlots(node, slots, holder)
   local value = string.format('%s:%s %.0f', holder, token, node.nowUs + leaseMs * 1000)
-  local list, listed = ',' .. table.concat(slots, ',') .. ',', stored[2 * count + 2]
+  local list, listed = ',' .. table.concat(slots, ',') .. ',', stored[holderSlotsAt(count)]
   if listed then list = string.gsub(',' .. table.concat(without(slotList(listed), slots), ',') .. list, '^,,', ',') end
   local fields, stamp = { '=' .. holder, list }, tonumber(token)
-  if stamp > tonumber(stored[2 * count + 1] or 0) then fields[3], fields[4] = 'top', token end
+  if stamp > tonumber(stored[topFenceAt(count)] or 0) then fields[3], fields[4] = 'top', token end
   local at, isReplacing, lastFence, isAbove = #fields, false, nil, false
   for i = 1, count do
-    local fence = stored[count + i]
+    local fence = stored[fenceOffset(count) + i]
     if fence ~= lastFence then lastFence, isAbove = fence, stamp > tonumber(fence or 0) end
     fields[at + 1], fields[at + 2], at = slots[i], value, at + 2
     if isAbove then fields[at + 1], fields[at + 2], at = 'f' .. slots[i], token, at + 2 end
