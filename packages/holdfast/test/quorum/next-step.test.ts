@@ -101,6 +101,16 @@ describe('a semaphore', () => {
     expect(slotsOutcome(tie(newestRival), { permits: 1 } as SlotsBallot, tie(5)).kind).toBe(kind);
   });
 
+  test.each([
+    ['a try retries', {}, 'split'],
+    ['a waiter joins the queue at once', { waits: true }, 'held'],
+    ['a queued caller polls soon', { entry }, 'split'],
+  ])('after winning one of two slots, %s', (_, caller, kind) => {
+    const vote = reply({ accepted: [0], free: [0] }, 3);
+    const ballot = { permits: 2, isWhole: false, ...caller } as unknown as SlotsBallot;
+    expect(slotsOutcome([vote, vote, vote], ballot).kind).toBe(kind);
+  });
+
   test('lets a queued caller keep its slots, and add the lowest free ones', () => {
     const vote = reply({ accepted: [7], free: [2, 3, 5, 7, 8] }, 10);
     expect(chosenSlots(3, 10, [vote, vote, reply(DOWN)], true)).toEqual([7, 2, 3]);

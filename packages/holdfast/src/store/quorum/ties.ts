@@ -4,7 +4,7 @@
  * costs a retry, a needless "busy" or a wait for the next poll, but never grants a slot. Pure functions.
  *
  * After "split", the caller tries again soon. After "held", it gives up or waits. A waiter that has not joined
- * the queue yet counts as a try, except in its own row. The first row that fits decides:
+ * the queue yet counts as a try from the second row on. The first row that fits decides:
  *
  *     situation                                            a try    queued   see
  *     it accepts parts, and has won some of its slots      split             `hasWonPart`
@@ -19,7 +19,7 @@
  *     a majority has room                                  held     split
  *     anything else                                        held     held
  *
- * About one race in a hundred may end without a winner. Add no rule unless you have measured a higher rate.
+ * A race may still end without a winner. Add no rule unless you have measured more than one in a hundred.
  */
 
 import type { SlotsBallot, SlotsVote } from '../redis/redis-slots.ts';
@@ -31,7 +31,7 @@ type Replies = readonly NodeReply<SlotsVote>[];
 /** @param last the replies to the previous attempt of the same call */
 export function isSplit(replies: Replies, ballot: SlotsBallot, last: Replies | undefined): boolean {
   const isQueued = ballot.entry !== undefined;
-  if (!isQueued && hasWonPart(replies, ballot)) return true;
+  if (!isQueued && !ballot.waits && hasWonPart(replies, ballot)) return true;
   const votes = valuesOf(replies);
   const majority = majorityOf(replies.length);
   if (!isScattered(votes, ballot, majority) && !isTie(votes, ballot, majority)) return false;
