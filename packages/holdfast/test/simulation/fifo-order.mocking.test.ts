@@ -119,7 +119,7 @@ function overtaken(callers: readonly Caller[]): number {
 
 for (const seed of SEEDS) {
   // A few timeouts follow the stall with these two seeds.
-  const tier = { tags: seed === 11 ? [] : seed === 18 ? ['extended'] : ['nightly'] };
+  const tier = { tags: seed === 5 ? [] : seed === 12 ? ['extended'] : ['nightly'] };
   const fault = seed % 2 ? 'a dead holder' : 'a slow holder';
 
   test(
