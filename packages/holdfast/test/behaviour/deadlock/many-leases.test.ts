@@ -51,6 +51,38 @@ describe.each<[string, (options?: { waitMs: number }) => Promise<unknown>]>([
     expect(await batch).toBeInstanceOf(DeadlockError);
     await other;
   });
+
+  // The batch needs only one of two locks. `spare` is in a cycle, but `total` will be released.
+  const spare = (waitMs = 5_000) => holdfast.lock('spare').use(idle, { waitMs });
+  test.each<[string, () => Promise<unknown>]>([
+    [
+      'began earlier',
+      () => rows(20).use(() => Promise.any([sleep(20).then(() => spare()), sleep(200).then(() => wait())])),
+    ],
+    [
+      'has a shorter waitMs',
+      () => rows(20).use(() => sleep(200).then(() => Promise.any([spare(150), wait()]))),
+    ],
+    [
+      'is under fewer leases',
+      () =>
+        holdfast
+          .lock('row:19')
+          .use(() =>
+            Promise.any([sleep(210).then(() => spare()), sleep(200).then(() => rows(19).use(() => wait()))]),
+          ),
+    ],
+  ])('is no deadlock beside a blocked wait that %s', async (_, runBatch) => {
+    const total = await holdfast.lock('total').acquire();
+    const batch = runBatch();
+    await vi.advanceTimersByTimeAsync(10);
+    const other = holdfast.lock('spare').use(() => sleep(210).then(() => holdfast.lock('row:19').use(idle)));
+    const outcomes = Promise.allSettled([batch, other]);
+    await vi.advanceTimersByTimeAsync(300);
+    await total.release();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect((await outcomes).filter(({ status }) => status === 'rejected')).toEqual([]);
+  });
 });
 
 test.each([1, 15, 55, 135, 280])(
@@ -71,3 +103,21 @@ test.each([1, 15, 55, 135, 280])(
     expect((await victimWaitMs(40)) - (await victimWaitMs(2))).toBeLessThanOrEqual(150);
   },
 );
+
+test('a deadlock is found while further waits keep joining it', async () => {
+  const batch = rows(20).use(() =>
+    Promise.all(
+      Array.from({ length: 30 }, (_, i) => sleep(20 + 30 * i).then(() => holdfast.lock('total').use(idle))),
+    ),
+  );
+  await vi.advanceTimersByTimeAsync(10);
+  const onError = vi.fn();
+  holdfast
+    .lock('total')
+    .use(() => holdfast.lock('row:1').use(idle))
+    .catch(onError);
+  await vi.advanceTimersByTimeAsync(200);
+  expect(onError).toHaveBeenCalledWith(expect.any(DeadlockError));
+  await vi.advanceTimersByTimeAsync(1_000);
+  await batch;
+});
