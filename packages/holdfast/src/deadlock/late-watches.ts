@@ -11,12 +11,13 @@ import { isWaiting } from './lease-note.ts';
 /** Starts a watch, and returns the function that stops it. */
 type StartWatch = () => (() => void) | undefined;
 
-interface LateWatch {
+/** The late watches under the same leases. A lease is in one group at most. */
+interface Group {
   readonly within: readonly Hold[];
-  start(): void;
+  readonly starts: Set<() => void>;
 }
 
-const pending = new WeakMap<Hold, Set<LateWatch>>();
+const groups = new WeakMap<Hold, Group>();
 
 /** Starts the watch after `delayMs`, or together with any other that shares one of its leases. */
 export function scheduleWatch(
@@ -25,36 +26,40 @@ export function scheduleWatch(
   start: StartWatch,
 ): (() => void) | undefined {
   if (within.length === 0) return undefined;
-  if (delayMs === 0 || within.some(({ holderId, target }) => isWaiting(holderId, target.name))) {
-    startPending(within);
+  const group = delayMs === 0 ? undefined : groupFor(within);
+  if (group === undefined) {
+    for (const hold of within) startAll(groups.get(hold));
     return start();
   }
-  const timer = backgroundTimeout(() => startPending(within), delayMs).unref();
+  const timer = backgroundTimeout(() => startAll(group), delayMs).unref();
   let stop: (() => void) | undefined;
-  const watch: LateWatch = {
-    within,
-    start() {
-      unschedule();
-      stop = start();
-    },
-  };
-  function unschedule(): void {
+  const leave = () => {
     clearTimeout(timer);
-    for (const hold of within) pending.get(hold)?.delete(watch);
-  }
-  for (const hold of within) pending.set(hold, (pending.get(hold) ?? new Set()).add(watch));
+    if (group.starts.delete(startNow) && group.starts.size === 0)
+      for (const hold of group.within) groups.delete(hold);
+  };
+  const startNow = () => {
+    leave();
+    stop = start();
+  };
+  group.starts.add(startNow);
   return () => {
-    unschedule();
+    leave();
     stop?.();
   };
 }
 
-function startPending(within: readonly Hold[]): void {
-  // The set grows during the loop, since each watch writes notes for its other leases too.
-  const noted = new Set(within);
-  for (const hold of noted)
-    for (const watch of pending.get(hold) ?? []) {
-      watch.start();
-      for (const other of watch.within) noted.add(other);
-    }
+/** Returns `undefined` if one of the leases has a note, or is in a group with other leases. */
+function groupFor(within: readonly Hold[]): Group | undefined {
+  const known = groups.get(within[0] as Hold);
+  if (known?.within.length === within.length && known.within.every((hold, i) => hold === within[i]))
+    return known;
+  if (within.some((hold) => groups.has(hold) || isWaiting(hold.holderId, hold.target.name))) return undefined;
+  const group = { within: [...within], starts: new Set<() => void>() };
+  for (const hold of within) groups.set(hold, group);
+  return group;
+}
+
+function startAll(group: Group | undefined): void {
+  for (const start of group?.starts ?? []) start();
 }
