@@ -9,7 +9,8 @@ import type { Clock } from '../../util/clock.ts';
 const WARN_AFTER_MS = 10_000;
 /**
  * A node has room again if it refuses nothing for this long after a write. The write alone proves little:
- * a full node accepts one whenever a key has expired.
+ * a full node accepts one whenever a key has expired. Once it has accepted as many writes as it has refused,
+ * the time counts from its last refusal, so that a pause before the writes counts too.
  */
 const RECOVERY_MS = 2_000;
 /** How long a node that was down gets for the reply that shows that it is back. */
@@ -19,6 +20,8 @@ const REPLY_MS = 1_000;
 interface Failing {
   readonly since: number;
   lastAt: number;
+  /** The failures in this run, minus the writes that the node has accepted meanwhile. */
+  excess: number;
   lastError: Error | undefined;
   isReported: boolean;
 }
@@ -48,7 +51,11 @@ export class NodeHealth {
     this.silence = undefined;
     if (this.refusal === undefined || !isWrite) return;
     const now = this.clock.now();
-    if (hasWritten) this.recoversAt = Math.min(this.recoversAt, now + RECOVERY_MS);
+    if (hasWritten) {
+      this.refusal.excess--;
+      const from = this.refusal.excess > 0 ? now : this.refusal.lastAt;
+      this.recoversAt = Math.min(this.recoversAt, from + RECOVERY_MS);
+    }
     // Under contention, no reply may be certain for a long time.
     if (now - this.refusal.lastAt >= WARN_AFTER_MS) this.refusal = undefined;
   }
@@ -64,10 +71,17 @@ export class NodeHealth {
     const reason = cause === undefined ? undefined : failureError(cause, undefined, silentMs);
     const kind =
       isWrite && reason !== undefined && !(reason instanceof ConnectionError) ? 'refusal' : 'silence';
-    const failing = this[kind] ?? { since: now, lastAt: now, lastError: undefined, isReported: false };
+    const failing = this[kind] ?? {
+      since: now,
+      lastAt: now,
+      excess: 0,
+      lastError: undefined,
+      isReported: false,
+    };
     this[kind] = failing;
     if (kind === 'refusal') this.recoversAt = Infinity;
     failing.lastAt = now;
+    failing.excess++;
     failing.lastError = reason ?? failing.lastError;
     const failedMs = now - failing.since;
     if (failing.isReported || failedMs < WARN_AFTER_MS) return;
