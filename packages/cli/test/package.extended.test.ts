@@ -135,6 +135,11 @@ describe('the reviewer', { timeout: 60_000 }, () => {
     expect(JSON.parse(read('locks.sarif')).runs[0].results).toContainEqual(
       expect.objectContaining({ ruleId: 'no-expiry' }),
     );
+    // Those findings are only likely, so it takes a certain one to fail the build.
+    expect(execute('sh', '-c', check)).toContain('src/lock.py:2');
+    const job =
+      "def job():\n    if redis.setnx('lock:job', 1):\n        work()\n        redis.delete('lock:job')";
+    writeFileSync(join(project, 'src/job.py'), job);
     expect(() => execute('sh', '-c', check)).toThrow(
       expect.objectContaining({ status: 1, stdout: expect.stringContaining('src/lock.py:2') }),
     );
