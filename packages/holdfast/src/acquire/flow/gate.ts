@@ -111,19 +111,19 @@ export class Gate {
   }
 
   private async sendInGroups(inFlight: number): Promise<void> {
-    let round = await this.awaitReplies(inFlight);
-    const isDistant = isSteady(this.jumpedToMs, round.tookMs);
-    while (!isDistant) {
+    const { commandTimeoutMs } = this.session;
+    const backlog = await this.awaitReplies(inFlight);
+    const isDistant = isSteady(this.jumpedToMs, backlog.tookMs);
+    let group = nextGroup(backlog, commandTimeoutMs);
+    while (!isDistant && this.held.size > group.size) {
+      group = nextGroup(await this.sendGroup(group), commandTimeoutMs);
       this.warnIfDue();
-      const group = nextGroup(round, this.session.commandTimeoutMs);
-      this.maxBurst = Math.max(MAX_BURST, group.size);
-      if (this.held.size <= group.size) break;
-      round = await this.sendGroup(group);
     }
+    this.maxBurst = Math.max(MAX_BURST, group.size);
     this.state = 'open';
     this.jumpedToMs = Infinity;
     this.unanswered.since = -Infinity;
-    this.held.admitAll();
+    this.held.admitAll(group.neededMs);
   }
 
   private async sendGroup(group: Group): Promise<Round> {

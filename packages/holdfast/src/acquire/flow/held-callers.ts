@@ -77,8 +77,8 @@ export class HeldCallers {
     }
   }
 
-  admitAll(): void {
-    this.admitGroup({ size: this.size, neededMs: 0 }, 0);
+  admitAll(neededMs = 0): void {
+    this.admitGroup({ size: this.size, neededMs }, 0);
     this.abortsAfterMs.clear();
   }
 
