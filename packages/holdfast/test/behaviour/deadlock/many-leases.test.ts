@@ -104,6 +104,27 @@ test.each([1, 15, 55, 135, 280])(
   },
 );
 
+// Its checks are then a second apart, so it is a matter of chance how soon the next one comes.
+test('a victim that has waited for long is told at most 150 ms later, at every percentile', async () => {
+  async function delaysMs(leases: number): Promise<number[]> {
+    const delays: number[] = [];
+    for (let ms = 12_000; ms < 13_000; ms += 50) {
+      const beginsAt = Date.now() + ms;
+      const batch = rows(leases).use(() => sleep(ms).then(() => holdfast.lock('total').use(idle)));
+      await vi.advanceTimersByTimeAsync(10);
+      const victim = holdfast.lock('total').use(() => holdfast.lock('row:1').use(idle, { waitMs: 60_000 }));
+      const told = expect(victim)
+        .rejects.toThrow(DeadlockError)
+        .then(() => delays.push(Date.now() - beginsAt));
+      await vi.advanceTimersByTimeAsync(15_000);
+      await Promise.all([batch, told]);
+    }
+    return delays.sort((a, b) => a - b);
+  }
+  const [late, eager] = [await delaysMs(17), await delaysMs(2)];
+  expect(Math.max(...late.map((ms, i) => ms - (eager[i] as number)))).toBeLessThanOrEqual(150);
+});
+
 test('a deadlock is found while further waits keep joining it', async () => {
   const batch = rows(20).use(() =>
     Promise.all(
