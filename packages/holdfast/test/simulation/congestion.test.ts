@@ -27,6 +27,9 @@ const KINDS: Record<string, { call: Call; nodes?: number; instances?: number; ca
   transactions: { call: (holdfast, name) => holdfast.lock(name).transact([['GET', 'stock']], work) },
   localTurns: { call: (holdfast, name) => holdfast.lock(name, { localTurns: true }).use(work) },
   'sets of locks': { call: (holdfast, name) => holdfast.all([name, `${name}:b`]).use(work) },
+  'sets with a semaphore': {
+    call: (holdfast, name) => holdfast.all([name, holdfast.semaphore(`${name}:b`, { limit: 5 })]).use(work),
+  },
   'a quorum': { call: lock, nodes: 3 },
   '20 instances': { call: lock, instances: 20, capacity: 300 },
 };

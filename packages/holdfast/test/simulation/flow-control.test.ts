@@ -5,37 +5,17 @@ import { Mutex } from '../../src/integrations/redis-semaphore/index.ts';
 import { Congestion, type Job, outcomeOf } from './congestion.ts';
 import type { Connection } from './connection.ts';
 import { sleep } from './distant.ts';
+import {
+  abortsAfter,
+  commandsFor,
+  distinct,
+  fallBehind,
+  inStall,
+  locks,
+  nothing,
+  warningsOf,
+} from './flow.ts';
 import { isPing } from './limited-server.ts';
-
-const nothing = () => {};
-const locks =
-  (holdfast: Holdfast, options = {}): Job =>
-  (name) =>
-    holdfast.lock(name).use(nothing, options);
-const commandsFor = ({ sent }: Congestion, name: string) =>
-  sent.filter((command) => !isPing(command) && command.keys.some((key) => key.includes(name)));
-const distinct = async (outcomes: Promise<string>[]) => [...new Set(await Promise.all(outcomes))];
-const warningsOf = ({ warnings }: Congestion, code: string) => warnings.filter((one) => one.code === code);
-
-/** Stalls the server until the instance has noticed, and for `ms` more. */
-async function fallBehind(world: Congestion, job: Job, ms: number): Promise<void> {
-  world.stall(2_000 + ms);
-  await world.offer(30, 2_000, job);
-}
-
-/** Runs the scenario in a stall that has `ms` left. */
-const inStall = (ms: number, scenario: (holdfast: Holdfast, world: Congestion) => Promise<void>, nodes = 1) =>
-  Congestion.play(async (world) => {
-    const holdfast = await world.open();
-    await fallBehind(world, locks(holdfast), ms);
-    await scenario(holdfast, world);
-  }, nodes);
-
-function abortsAfter(ms: number): AbortSignal {
-  const abort = new AbortController();
-  setTimeout(() => abort.abort(), ms);
-  return abort.signal;
-}
 
 describe('a held caller', () => {
   for (const [nodes, error] of [
@@ -54,6 +34,7 @@ describe('a held caller', () => {
             lock.tryUse(nothing),
             lock.use(nothing, { signal: abortsAfter(900) }),
             holdfast.semaphore('held permits', { limit: 2 }).use(nothing, { waitMs: 1_100 }),
+            lock.use(nothing, { waitMs: 1 }),
           ];
           const ends = calls.map(async (call) => [
             await outcomeOf(call),
@@ -65,6 +46,7 @@ describe('a held caller', () => {
             [error, 3_000],
             ['AbortError', 900],
             [error, 1_100],
+            [error, 50],
           ]);
           await sleep(5_000);
           expect(commandsFor(world, 'held')).toEqual([]);
@@ -92,6 +74,21 @@ describe('a held caller', () => {
       expect(order).toEqual(order.toSorted((a, b) => a - b));
     }),
   );
+
+  it('does not overtake sets of locks whose first request was sent before', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const order: number[] = [];
+      await world.limitTo(500, (name) => holdfast.all([name, `${name}:b`]).use(nothing));
+      world.roundTripMs = 20;
+      world.stall(2_200);
+      await Promise.all(
+        await world.offer(30, 2_150, (name, i) =>
+          holdfast.all(['chat', name]).use(() => order.push(i), { ttlMs: 60_000 }),
+        ),
+      );
+      expect(order).toEqual(order.toSorted((a, b) => a - b));
+    }));
 
   it('of singleFlight shares a run that has ended meanwhile, but not one that had expired or was forgotten', () =>
     Congestion.play(async (world) => {
@@ -124,6 +121,60 @@ describe('a held caller', () => {
       const forgotten = holdfast.forget('page');
       expect(await holdfast.singleFlight('page', () => 'new')).toBe('new');
       await forgotten;
+    }));
+
+  it('of singleFlight shares a final failure that has come meanwhile', () =>
+    Congestion.play(async (world) => {
+      const [client] = world.clients() as [Connection];
+      const busy = await world.open({}, [client]);
+      const others = [await world.open(), await world.open()];
+      client.silence(4_000);
+      await world.offer(30, 2_000, locks(busy));
+      const call = busy.singleFlight('page', () => 'own');
+      const fail = () => sleep(100).then(() => Promise.reject(new Error('origin is down')));
+      await Promise.allSettled(others.map((other) => other.singleFlight('page', fail)));
+      await expect(call).rejects.toThrow('origin is down');
+    }));
+
+  it.for([1, 40])('succeeds with 1 ms to spare beyond the reply, at a round trip of %i ms', (roundTripMs) =>
+    Congestion.play(async (world) => {
+      world.roundTripMs = roundTripMs;
+      const holdfast = await world.open();
+      await fallBehind(world, locks(holdfast), 1_000);
+      world.stall(1_000);
+      const job = locks(holdfast, { waitMs: Math.ceil(1_001 + roundTripMs / 2) });
+      expect(await distinct(world.burst(50, job))).toEqual(['done']);
+    }),
+  );
+
+  it('with a signal is not passed over once it has outlived the signal of another', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const order: string[] = [];
+      const call = (name: string, options = {}) => holdfast.lock(name).use(() => order.push(name), options);
+      await world.limitTo(30, locks(holdfast));
+      await fallBehind(world, locks(holdfast), 1_000);
+      void outcomeOf(call('aborted', { signal: abortsAfter(100) }));
+      await Promise.all([
+        call('first', { signal: new AbortController().signal }),
+        ...world.burst(100, (name) => call(name)),
+      ]);
+      expect(order[0]).toBe('first');
+    }));
+
+  it('shows the outage to a waiter for its name, as its request would have', () =>
+    Congestion.play(async (world) => {
+      const [holdfast, other] = [await world.open(), await world.open()];
+      await other.lock('busy').acquire({ ttlMs: 600_000 });
+      const waiter = outcomeOf(holdfast.lock('busy').use(nothing, { waitMs: Infinity, maxOutageMs: 2_000 }));
+      await sleep(30_000);
+      // The stall begins just after a poll, and is noticed before the next.
+      for (world.sent.length = 0; commandsFor(world, 'busy').length === 0; ) await sleep(5);
+      await sleep(2);
+      world.stall(10_000);
+      await world.offer(200, 1_580, locks(holdfast));
+      void outcomeOf(holdfast.lock('busy').use(nothing));
+      expect(await Promise.race([waiter, sleep(2_030)])).toBe('ConnectionError');
     }));
 
   const api = (holdfast: Holdfast) => holdfast.semaphore('api', { limit: 1_000 });
@@ -276,6 +327,17 @@ describe('while the server is behind', () => {
       await Promise.all(calls);
     }));
 
+  it('a try with a short minHoldMs is held if that limits a rate, and sent if it guards a job', () =>
+    inStall(1_000, async (holdfast, world) => {
+      const calls = [1, 5].map((limit) =>
+        outcomeOf(holdfast.semaphore(`limit ${limit}`, { limit, minHoldMs: 2_000 }).tryUse(nothing)),
+      );
+      await sleep(10);
+      expect(commandsFor(world, 'limit 1')).not.toEqual([]);
+      expect(commandsFor(world, 'limit 5')).toEqual([]);
+      expect(await distinct(calls)).toEqual(['done']);
+    }));
+
   it('the other shards of a Cluster are not held', () =>
     Congestion.play(async (world) => {
       const [client] = world.clients() as [Client];
@@ -319,6 +381,44 @@ describe('while the server is behind', () => {
       const withToken = world.sent.flatMap(({ tail = [] }) => tail).filter((one) => /^hf1-.*:\d+$/.test(one));
       expect(withToken).toHaveLength(new Set(withToken).size);
       expect(world.servers[0]?.model.peek('late')).toBeUndefined();
+    }));
+});
+
+describe('a server that has capacity to spare', () => {
+  it.for([
+    { pauseMs: 5_000, waitMs: 10_000 },
+    { pauseMs: 2_500, waitMs: 3_000 },
+  ])('fails no wait of $waitMs ms if it keeps pausing for $pauseMs ms', ({ pauseMs, waitMs }) =>
+    Congestion.play(async (world) => {
+      world.roundTripMs = 20;
+      const job = locks(await world.open({ ttlMs: 60_000 }), { waitMs });
+      await Promise.all(world.burst(40, job));
+      for (let at = 0; at < 40_000; at += pauseMs + 5) setTimeout(() => world.stall(pauseMs), at);
+      // The first pause is a stall like any other.
+      await world.offer(10, pauseMs + 100, job);
+      expect(await distinct(await world.offer(10, 30_000, job))).toEqual(['done']);
+    }),
+  );
+
+  it('gets all held callers at once after a short stall', () =>
+    Congestion.play(async (world) => {
+      world.roundTripMs = 200;
+      const holdfast = await world.open();
+      await fallBehind(world, locks(holdfast), 2_000);
+      const job = locks(holdfast, { signal: abortsAfter(2_350) });
+      expect(await distinct(world.burst(100, job))).toEqual(['done']);
+    }));
+
+  it('is still spared a high load if it stalls again at once', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const job = locks(holdfast, { waitMs: 3_000 });
+      world.stall(2_000);
+      await world.offer(200, 2_200, job);
+      world.stall(5_000);
+      await world.offer(200, 4_000, job);
+      await outcomeOf(holdfast.lock('held').use(nothing, { waitMs: 100 }));
+      expect(commandsFor(world, 'held')).toEqual([]);
     }));
 });
 
@@ -373,10 +473,11 @@ describe('a healthy server', () => {
         holdfast.lock('long ttl').use(nothing, { ttlMs: 60_000 }),
         holdfast.lock('limited', { maxWaiters: 0 }).use(nothing),
         holdfast.lock('try').tryUse(nothing),
+        holdfast.lock('outage').use(nothing, { maxOutageMs: 2_000 }),
         holdfast.singleFlight('flight', nothing, { waitMs: 2_000 }),
       ];
       await sleep(1);
-      const names = ['patient', 'short', 'signal', 'long ttl', 'limited', 'try', 'flight'];
+      const names = ['patient', 'short', 'signal', 'long ttl', 'limited', 'try', 'outage', 'flight'];
       expect(names.filter((name) => commandsFor(world, name).length === 0)).toEqual(['patient']);
       await Promise.all(calls);
     }));
@@ -397,6 +498,19 @@ describe('a healthy server', () => {
         sleep(3_000).then(() => lease.release()),
       ]);
       expect(await waiter).toBe('done');
+    }));
+
+  it('serves a set of locks after the caller of a burst for one of its names', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const order: string[] = [];
+      await holdfast.all(['a', 'b']).use(nothing);
+      await Promise.all([
+        ...world.burst(550, locks(holdfast)),
+        holdfast.lock('b').use(() => order.push('lock')),
+        holdfast.all(['a', 'b']).use(() => order.push('set'), { waitMs: 1_000 }),
+      ]);
+      expect(order).toEqual(['lock', 'set']);
     }));
 
   it('serves an impatient caller in time, and after the callers of a burst for its name', () =>

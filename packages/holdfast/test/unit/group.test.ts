@@ -24,4 +24,10 @@ describe('the next group of held callers', () => {
     const neededMs = (costMs?: number) => nextGroup({ callers: 100, costMs, tookMs: 1_000 }, 3_000).neededMs;
     expect([neededMs(700), neededMs(10), neededMs()]).toEqual([1_750, -Infinity, -Infinity]);
   });
+
+  it('passes nobody over because of a stall', () => {
+    expect(nextGroup({ callers: 100, costMs: 700, tookMs: 2_500, wasDelayed: true }, 3_000).neededMs).toBe(
+      -Infinity,
+    );
+  });
 });

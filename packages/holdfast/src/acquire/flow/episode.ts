@@ -1,6 +1,6 @@
 const WARN_AFTER_MS = 3_000;
 /** An overloaded server catches up for moments, which must not bring a new warning each time. */
-const OVER_AFTER_MS = 10_000;
+export const OVER_AFTER_MS = 10_000;
 
 /** Adds up the time for which a server is behind, to warn once for each incident. */
 export class Episode {

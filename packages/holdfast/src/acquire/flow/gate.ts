@@ -9,7 +9,7 @@
  *     behind  everybody
  *
  *     from           event                                        to
- *     open, burst    a reply is slow                              the same, and sends a ping
+ *     open, burst    a reply is slow                              the same, and sends a ping (but see `Tolerance`)
  *     open, burst    a ping is overdue                            behind
  *     open           too many calls are unanswered                burst
  *     burst, behind  all is answered, and not all callers fit     the same, and sends the next group
@@ -30,12 +30,11 @@ import { SilenceTimer } from '../../util/silence-timer.ts';
 import { Episode } from './episode.ts';
 import { type Group, isSteady, MAX_BURST, MAX_LAG_MS, nextGroup, type Round } from './group.ts';
 import { HeldCallers } from './held-callers.ts';
-import { pingUntilReply } from './ping.ts';
+import { type Ping, pingUntilReply } from './ping.ts';
+import { Tolerance } from './tolerance.ts';
 
 /** Only one call in so many reads the server's last reply, which keeps a free lock cheap. */
 const CHECK_EVERY = 8;
-/** A slower reply is worth a ping. */
-const SLOW_MS = 500;
 /** A waiter may yield twice before it sends its request. */
 const TICKS_TO_SEND = 3;
 
@@ -43,6 +42,7 @@ export class Gate {
   readonly held = new HeldCallers();
   state: 'open' | 'burst' | 'behind' = 'open';
   private readonly episode = new Episode();
+  private readonly tolerance = new Tolerance();
   /** The latest caller's key, which routes the pings. Behind a proxy, a fixed one could be on a dead shard. */
   private key = '';
   private calls = 0;
@@ -73,56 +73,57 @@ export class Gate {
     const now = this.session.clock.now();
     this.usualMs = Math.min(this.usualMs, roundTripMs ?? Infinity);
     if (roundTripMs !== undefined) this.distanceMs = Math.min(this.distanceMs ?? Infinity, roundTripMs);
-    const isSilent = now - silentSince > SLOW_MS;
-    const isSlow = isSilent || (roundTripMs ?? 0) > SLOW_MS;
-    if (isSlow && !this.isChecking) void inRootContext(() => this.checkLag(isSilent));
-    if (this.state !== 'open') return;
+    const isSilent = now - silentSince > MAX_LAG_MS;
+    const isSlow = isSilent || (roundTripMs ?? 0) > MAX_LAG_MS;
     const answeredUpTo = silentSince - (roundTripMs ?? 0);
     if (answeredUpTo > this.unanswered.since) this.unanswered = { since: now, call: this.calls };
     const inFlight = this.calls - this.unanswered.call;
-    if (inFlight > this.maxBurst) this.enter('burst', inFlight);
+    this.tolerance.record(isSlow, now);
+    if (isSlow && !this.isChecking && !this.tolerance.covers(inFlight))
+      void inRootContext(() => this.checkLag(isSilent));
+    if (this.state === 'open' && inFlight > this.maxBurst) this.enter('burst', inFlight);
   }
 
   /** A slow reply alone proves nothing: it may be old, or the event loop may have been blocked. */
   private async checkLag(isSudden: boolean): Promise<void> {
     const { calls } = this;
-    const { clock, commandTimeoutMs } = this.session;
+    const { commandTimeoutMs } = this.session;
     this.isChecking = true;
-    const sentAt = clock.now();
+    const ping = this.ping();
     let repliedAt: number | undefined;
-    const timeUp = () => afterPendingIo(() => repliedAt ?? this.enter('behind', this.calls - calls));
+    const timeUp = () => afterPendingIo(() => repliedAt ?? this.enter('behind', this.calls - calls, ping));
     const overdue = new SilenceTimer(
       { timeUp },
       Math.min(this.usualMs + MAX_LAG_MS, commandTimeoutMs),
       false,
     );
-    repliedAt = await this.ping();
+    repliedAt = await ping.outcome;
     this.isChecking = false;
     if (repliedAt === undefined) return;
     overdue.clear();
-    if (isSudden && this.state === 'behind') this.jumpedToMs = repliedAt - sentAt;
+    if (isSudden && this.state === 'behind') this.jumpedToMs = repliedAt - ping.sentAt;
   }
 
-  private enter(state: 'burst' | 'behind', inFlight: number): void {
+  private enter(state: 'burst' | 'behind', inFlight: number, pingBefore?: Ping): void {
     const before = this.state;
     this.state = state;
     if (state === 'behind' && before !== 'behind') this.episode.fellBehind(this.session.clock.now());
-    if (before === 'open') void inRootContext(() => this.sendInGroups(inFlight));
+    if (before === 'open') void inRootContext(() => this.sendInGroups(inFlight, pingBefore));
   }
 
-  private async sendInGroups(inFlight: number): Promise<void> {
+  private async sendInGroups(inFlight: number, pingBefore?: Ping): Promise<void> {
     const { commandTimeoutMs } = this.session;
-    const backlog = await this.awaitReplies(inFlight);
+    const backlog = await this.awaitReplies(inFlight, pingBefore);
     const isDistant = isSteady(this.jumpedToMs, backlog.tookMs);
-    let group = nextGroup(backlog, commandTimeoutMs);
+    let group = nextGroup({ ...backlog, wasDelayed: true }, commandTimeoutMs);
     while (!isDistant && this.held.size > group.size) {
       group = nextGroup(await this.sendGroup(group), commandTimeoutMs);
       this.warnIfDue();
     }
     this.maxBurst = Math.max(MAX_BURST, group.size);
+    if (this.state === 'behind') this.tolerance.caughtUp(group, this.session.clock.now());
     this.state = 'open';
     this.jumpedToMs = Infinity;
-    this.unanswered.since = -Infinity;
     this.held.admitAll(group.neededMs);
   }
 
@@ -139,29 +140,32 @@ export class Gate {
   }
 
   /** Resolves when the server has answered all that has been sent, or when nobody waits for that any more. */
-  private async awaitReplies(callers: number, pingBefore?: Promise<number | undefined>): Promise<Round> {
-    const sentAt = this.session.clock.now();
-    const pingAfter = this.ping();
-    const beganAt = await pingBefore;
+  private async awaitReplies(callers: number, before?: Ping): Promise<Round> {
+    const after = this.ping();
+    const beganAt = await before?.outcome;
     // If the group's own jobs block the event loop, the server is not to blame.
     const blocks = new SilenceTimer({ timeUp() {} }, MAX_LAG_MS, false, beganAt);
-    const endedAt = await pingAfter;
+    const endedAt = await after.outcome;
+    const blockedMs = beganAt === undefined ? 0 : blocks.blockedMs;
     blocks.clear();
-    if (endedAt === undefined) return await this.outlastSilence();
-    this.usualMs = (beganAt ?? endedAt) - sentAt;
-    const costMs = beganAt === undefined ? undefined : endedAt - beganAt - blocks.blockedMs;
-    return { callers, tookMs: endedAt - sentAt, costMs };
+    if (endedAt === undefined) await this.outlastSilence();
+    else this.usualMs = (beganAt ?? endedAt) - (before ?? after).sentAt;
+    const [from, to] = [before?.firstReplyAt, after.firstReplyAt];
+    return {
+      callers,
+      tookMs: (endedAt ?? Infinity) - after.sentAt,
+      costMs: from === undefined || to === undefined ? undefined : to - from - blockedMs,
+      wasDelayed: endedAt === undefined,
+    };
   }
 
-  /** Afterwards nothing is known about the server, which may even be another one. */
-  private async outlastSilence(): Promise<Round> {
+  private async outlastSilence(): Promise<void> {
     this.enter('behind', 0);
     do this.onSilence();
-    while (this.held.size > 0 && (await this.ping()) === undefined);
-    return { callers: 0, tookMs: Infinity };
+    while (this.held.size > 0 && (await this.ping().outcome) === undefined);
   }
 
-  private ping(): Promise<number | undefined> {
+  private ping(): Ping {
     return pingUntilReply(async (isRepeat) => {
       if (isRepeat) this.onSilence();
       return this.isClosed || (await this.pings.send(this.key));

@@ -17,8 +17,10 @@ export interface Round {
   readonly requestsEach?: number;
   /** From sending the group until the server had answered all of it. */
   readonly tookMs: number;
-  /** The part of that which the server spent on it. Unknown for callers that were never held. */
+  /** The part of that which the server spent on it. Unknown without a ping on each side. */
   readonly costMs?: number | undefined;
+  /** Whether `tookMs` includes a stall or an old backlog, and so says nothing about the next group. */
+  readonly wasDelayed?: boolean;
 }
 
 export interface Group {
@@ -36,14 +38,14 @@ export function isSteady(firstMs: number, secondMs: number): boolean {
 }
 
 export function nextGroup(
-  { callers, requestsEach = 1, tookMs, costMs }: Round,
+  { callers, requestsEach = 1, tookMs, costMs, wasDelayed }: Round,
   commandTimeoutMs: number,
 ): Group {
   // The releases of one group come before the requests of the next, and neither may time out.
   const budgetMs = Math.min(MAX_LAG_MS, commandTimeoutMs / 4);
   const growth = Math.min(MAX_GROWTH, budgetMs / Math.max(0, requestsEach * (costMs ?? tookMs)));
   // Passing callers over breaks their order, so it needs proof that the server is short of time.
-  const isSaturated = costMs !== undefined && growth < MAX_GROWTH;
+  const isSaturated = costMs !== undefined && growth < MAX_GROWTH && !wasDelayed;
   return {
     size: Math.max(MIN_SIZE, Math.min(MAX_SIZE, Math.floor(callers * growth))),
     neededMs: isSaturated ? tookMs + Math.min(tookMs, budgetMs) : -Infinity,

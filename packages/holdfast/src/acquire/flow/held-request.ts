@@ -36,6 +36,7 @@ function wouldOvertake({ held }: Gate, { details: { names }, target }: Request):
 /** An adoption or an upgrade is about a lease that exists, and some scheduled jobs have no time to lose. */
 function isUrgent(request: Request): boolean {
   const { details, target, session } = request;
+  if (details.hooks?.isFollowUp) return true;
   return details.adopts || target.goesFirst || maxDelayMs(request) <= session.commandTimeoutMs;
 }
 

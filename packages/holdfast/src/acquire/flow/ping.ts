@@ -6,16 +6,21 @@ import { SilenceTimer } from '../../util/silence-timer.ts';
 /** Every held caller waits for the ping, so one that may have been lost is soon sent again. */
 const REPEAT = { unansweredMs: 1_000, unsentMs: 100, timedOutMs: 250 };
 
+export interface Ping {
+  readonly sentAt: number;
+  /** Resolves with the time of a reply to any attempt, or with `undefined` at the timeout. */
+  readonly outcome: Promise<number | undefined>;
+  /** When the first attempt was answered, even after the timeout. Only its place among the commands is known. */
+  firstReplyAt?: number;
+}
+
 /**
- * Pings until there is a reply, and resolves with its time, or with `undefined` after `timeoutMs`. It does not
- * keep the process alive.
+ * Pings until there is a reply, for up to `timeoutMs`. It does not keep the process alive.
  * @param send resolves with `false` if the client cannot reach the server
  */
-export function pingUntilReply(
-  send: (isRepeat: boolean) => Promise<boolean>,
-  timeoutMs: number,
-): Promise<number | undefined> {
+export function pingUntilReply(send: (isRepeat: boolean) => Promise<boolean>, timeoutMs: number): Ping {
   const { promise, resolve } = withResolvers<number | undefined>();
+  const ping: Ping = { sentAt: performance.now(), outcome: promise };
   let isOver = false;
   let repeat: NodeJS.Timeout | undefined;
   const end = (repliedAt?: number) => {
@@ -32,11 +37,13 @@ export function pingUntilReply(
     if (isOver) return;
     repeatAfter(REPEAT.unansweredMs);
     const sentAt = performance.now();
-    if (await send(isRepeat)) end(performance.now());
+    const hasReply = await send(isRepeat);
+    if (hasReply && !isRepeat) ping.firstReplyAt = performance.now();
+    if (hasReply) end(performance.now());
     // A client without a connection rejects at once. GLIDE times out after 250 ms, but has sent the ping.
     else repeatAfter(performance.now() - sentAt < REPEAT.unsentMs ? REPEAT.unsentMs : REPEAT.timedOutMs);
   };
   const timeout = new SilenceTimer({ timeUp: () => afterPendingIo(end) }, timeoutMs, false);
   void attempt(false);
-  return promise;
+  return ping;
 }
