@@ -22,6 +22,8 @@ interface Failing {
   lastAt: number;
   /** The failures in this run, minus the writes that the node has accepted meanwhile. */
   excess: number;
+  /** The first write after the latest pause in the refusals, and the excess before that write. */
+  resumed?: { readonly at: number; readonly excess: number };
   lastError: Error | undefined;
   isReported: boolean;
 }
@@ -52,8 +54,11 @@ export class NodeHealth {
     if (this.refusal === undefined || !isWrite) return;
     const now = this.clock.now();
     if (hasWritten) {
+      const { lastAt, excess, resumed } = this.refusal;
+      const isFirst = resumed === undefined || resumed.at <= lastAt;
+      if (isFirst && now - lastAt >= RECOVERY_MS) this.refusal.resumed = { at: now, excess };
       this.refusal.excess--;
-      const from = this.refusal.excess > 0 ? now : this.refusal.lastAt;
+      const from = this.refusal.excess > 0 ? now : lastAt;
       this.recoversAt = Math.min(this.recoversAt, from + RECOVERY_MS);
     }
     // Under contention, no reply may be certain for a long time.
@@ -84,7 +89,7 @@ export class NodeHealth {
     failing.excess++;
     failing.lastError = reason ?? failing.lastError;
     const failedMs = now - failing.since;
-    if (failing.isReported || failedMs < WARN_AFTER_MS) return;
+    if (failing.isReported || failedMs < WARN_AFTER_MS || mayHaveRecovered(failing, now)) return;
     // A node counts as down until it replies, although it may have returned long before it was asked again.
     if (error === undefined && now - this.askedAt < REPLY_MS) return;
     // A node that refuses every request has both kinds of failure in one outage.
@@ -96,4 +101,12 @@ export class NodeHealth {
       `has refused or ignored requests for ${Math.round(failedMs / 1000)} s. The other nodes still form a majority, but another failure may stop all locks. Its last error: ${failing.lastError?.message ?? 'no reply'}`,
     );
   }
+}
+
+/**
+ * Whether the node may have had room during a pause in the last ten seconds. If it had stayed full, it would
+ * have refused most writes since.
+ */
+function mayHaveRecovered({ resumed, excess }: Failing, now: number): boolean {
+  return resumed !== undefined && now - resumed.at < WARN_AFTER_MS && excess <= resumed.excess;
 }
