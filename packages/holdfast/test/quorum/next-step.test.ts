@@ -10,6 +10,7 @@ const SPLIT: Setback = {
   kind: 'split',
   isQueued: false,
   yields: false,
+  isRefusalFinal: false,
   hasKeptVotes: false,
   wasCorrected: false,
   tookMs: 80,
@@ -34,6 +35,18 @@ test.each<[string, Partial<Setback>, Partial<Retries>, object]>([
   ['too few replies are a failure', { kind: 'unreachable' }, {}, { kind: 'unreachable' }],
 ])('%s', (_, setback, retries, step) => {
   expect(nextStep({ ...SPLIT, ...setback }, { ...NONE, ...retries }, () => 0.5)).toMatchObject(step);
+});
+
+test.each<[string, Partial<Setback>, Partial<Retries>, string]>([
+  ['a refusal if the deadline has cut short a retry after a tie', {}, {}, 'refusal'],
+  ['a failure without a tie', {}, { splits: 0 }, 'unreachable'],
+  ['a failure after an earlier failure', {}, { failures: 1 }, 'unreachable'],
+  ['a failure after two round trips', { tookMs: 160 }, {}, 'unreachable'],
+  ['a failure before the deadline', { leftMs: 10 }, {}, 'unreachable'],
+  ['a failure for an adoption', { isRefusalFinal: true }, {}, 'unreachable'],
+])('too few replies are %s', (_, setback, retries, kind) => {
+  const timedOut: Setback = { ...SPLIT, kind: 'unreachable', leftMs: 0.5, ...setback };
+  expect(nextStep(timedOut, { ...NONE, splits: 1, ...retries }, () => 0.5)).toEqual({ kind });
 });
 
 test.each([

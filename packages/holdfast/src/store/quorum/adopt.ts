@@ -40,6 +40,7 @@ export function adoptOnAllNodes(
     // Otherwise the node would keep the detached lease, which the adopter's release does not match.
     mustReach: (node) => node.mayKnow(valueParts(from.value)[0]),
     refused: ({ kind }) => kind === 'held',
+    isRefusalFinal: true,
     clockOf: ({ serverUs }) => serverUs,
     decided: (replies) =>
       isWon(replies) ||

@@ -131,6 +131,7 @@ class Contest<B extends Ballot, V> {
       isQueued: this.request.entry !== undefined,
       // The queue settles a tie between waiters, and a pause would only cost them their places in it.
       yields: !this.request.waits && first !== undefined && rules.refused(first),
+      isRefusalFinal: rules.isRefusalFinal === true,
       hasKeptVotes,
       wasCorrected,
       tookMs,

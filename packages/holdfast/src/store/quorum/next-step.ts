@@ -16,6 +16,10 @@ const MAX_CORRECTIONS = 3;
 const SPLIT = { leastMs: 2, mostMs: 50 };
 /** How long the others leave the nodes to the caller that has the first node's vote. */
 const YIELD_ROUND_TRIPS = 4;
+/** A silence that is shorter than this is no sign of an outage. */
+const SILENT_ROUND_TRIPS = 2;
+/** An attempt can time out this long before its deadline. */
+const EARLY_TIMER_MS = 1;
 
 /** How often a call has retried so far, for each reason. */
 export interface Retries {
@@ -34,6 +38,8 @@ export interface Setback {
   readonly isQueued: boolean;
   /** See `yieldMs`. */
   readonly yields: boolean;
+  /** See `Rules`. */
+  readonly isRefusalFinal: boolean;
   /** See `keepsVotes`. */
   readonly hasKeptVotes: boolean;
   /** Whether nodes have voted with an outdated limit, and have the right one now. */
@@ -75,11 +81,23 @@ export function nextStep(setback: Setback, retries: Readonly<Retries>, random: (
   const { kind, isQueued, leftMs, retryMs } = setback;
   if (setback.wasCorrected && retries.corrections < MAX_CORRECTIONS) return { kind: 'correction' };
   if (setback.hasKeptVotes) return { kind: 'stale' };
-  if (kind === 'unreachable') return { kind };
+  if (kind === 'unreachable') return { kind: wasCutShort(setback, retries) ? 'refusal' : kind };
   const delayMs = random() * maxSplitDelayMs(setback, retries.splits);
   const isTooLate = delayMs + retryMs >= leftMs;
   if (kind === 'held' || retries.splits >= limitsOf(isQueued).splits || isTooLate) return { kind: 'refusal' };
   return { kind: 'split', delayMs: delayMs + yieldMs(setback, retries.splits, delayMs) };
+}
+
+/**
+ * Whether the deadline has ended a retry after a split vote before the replies were overdue. The caller is
+ * then refused, as it would have been without that retry.
+ */
+function wasCutShort(
+  { isRefusalFinal, leftMs, tookMs, roundTripMs }: Setback,
+  retries: Readonly<Retries>,
+): boolean {
+  if (isRefusalFinal || retries.splits === 0 || retries.failures > 0) return false;
+  return leftMs <= EARLY_TIMER_MS && tookMs < SILENT_ROUND_TRIPS * roundTripMs;
 }
 
 /**

@@ -32,6 +32,8 @@ export interface Rules<B extends Ballot, V> {
   refused(vote: V): boolean;
   /** True if a retry after a split vote needs one attempt to find what is free, and another to take it. */
   readonly retriesInTwoSteps?: boolean;
+  /** True if a refusal means that a lease is gone for good, so that a timeout must never count as one. */
+  readonly isRefusalFinal?: boolean;
   clockOf(vote: V): number | undefined;
   decided(replies: readonly NodeReply<V>[], ballot: B): boolean;
   outcome(replies: readonly NodeReply<V>[], ballot: B): VoteOutcome;
