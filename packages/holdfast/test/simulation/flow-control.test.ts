@@ -11,6 +11,7 @@ import {
   distinct,
   fallBehind,
   inStall,
+  intercepted,
   locks,
   nothing,
   warningsOf,
@@ -154,27 +155,33 @@ describe('a held caller', () => {
       const call = (name: string, options = {}) => holdfast.lock(name).use(() => order.push(name), options);
       await world.limitTo(30, locks(holdfast));
       await fallBehind(world, locks(holdfast), 1_000);
+      world.burst(60, (name) => call(name));
       void outcomeOf(call('aborted', { signal: abortsAfter(100) }));
       await Promise.all([
         call('first', { signal: new AbortController().signal }),
-        ...world.burst(100, (name) => call(name)),
+        ...world.burst(100, (name) => call(name, { waitMs: 30_000 })),
       ]);
-      expect(order[0]).toBe('first');
+      expect(order.indexOf('first')).toBe(60);
     }));
 
   it('shows the outage to a waiter for its name, as its request would have', () =>
     Congestion.play(async (world) => {
-      const [holdfast, other] = [await world.open(), await world.open()];
+      let commands = 0;
+      const client = intercepted(world.clients()[0], (_, send) => send().finally(() => commands++));
+      const [holdfast, other] = [await world.open({}, [client]), await world.open()];
       await other.lock('busy').acquire({ ttlMs: 600_000 });
+      // A waiter far back in the queue polls rarely.
+      world.burst(20, () => other.lock('busy').acquire({ waitMs: Infinity }));
+      await sleep(100);
       const waiter = outcomeOf(holdfast.lock('busy').use(nothing, { waitMs: Infinity, maxOutageMs: 2_000 }));
       await sleep(30_000);
       // The stall begins just after a poll, and is noticed before the next.
-      for (world.sent.length = 0; commandsFor(world, 'busy').length === 0; ) await sleep(5);
-      await sleep(2);
+      for (commands = 0; commands === 0; ) await sleep(5);
       world.stall(10_000);
       await world.offer(200, 1_580, locks(holdfast));
       void outcomeOf(holdfast.lock('busy').use(nothing));
-      expect(await Promise.race([waiter, sleep(2_030)])).toBe('ConnectionError');
+      // It gives its request 25 ms to time out first, and its withdrawal 50 ms.
+      expect(await Promise.race([waiter, sleep(2_080)])).toBe('ConnectionError');
     }));
 
   const api = (holdfast: Holdfast) => holdfast.semaphore('api', { limit: 1_000 });
@@ -184,7 +191,7 @@ describe('a held caller', () => {
       holdfast.lock(name).use(nothing, { signal: abortsAfter(700) }),
     // Its grant also waits for their releases, so it needs one more round trip.
     'patient callers before it': (holdfast) => api(holdfast).use(nothing, { waitMs: 1_000 }),
-    'several requests to make': (holdfast, name) => holdfast.singleFlight(name, nothing, { waitMs: 1_400 }),
+    'several requests to make': (holdfast, name) => holdfast.singleFlight(name, nothing, { waitMs: 1_200 }),
   };
 
   it.for(Object.entries(SHORT))('with %s goes as soon as a distant server is back', ([, call]) =>
@@ -192,8 +199,9 @@ describe('a held caller', () => {
       world.roundTripMs = 300;
       const holdfast = await world.open();
       await holdfast.singleFlight('warm', () => api(holdfast).use(nothing));
-      world.stall(6_000);
-      await world.offer(30, 6_000, () => api(holdfast).use(nothing));
+      // The held callers need more than one group.
+      world.stall(12_000);
+      await world.offer(30, 12_000, () => api(holdfast).use(nothing, { waitMs: 30_000 }));
       expect(await distinct(await world.offer(20, 500, (name) => call(holdfast, name)))).toEqual(['done']);
     }),
   );

@@ -3,7 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { type Command, Holdfast } from '../../src/index.ts';
 import { Congestion, outcomeOf } from './congestion.ts';
 import { sleep } from './distant.ts';
-import { commandsFor, fallBehind, inStall, intercepted, locks, nothing, warningsOf } from './flow.ts';
+import {
+  commandsFor,
+  distinct,
+  fallBehind,
+  inStall,
+  intercepted,
+  locks,
+  nothing,
+  warningsOf,
+} from './flow.ts';
 import { isPing } from './limited-server.ts';
 
 const pings = ({ sent }: Congestion) => sent.filter(isPing).length;
@@ -64,15 +73,18 @@ describe('a server that replies', () => {
       expect(waits).toBe(0);
     }));
 
-  it('is not taken for distant when its backlog grows slowly', { tags: ['extended'] }, () =>
+  it('lets no release time out when its backlog grows slowly', { tags: ['extended'] }, () =>
     Congestion.play(async (world) => {
       const holdfast = await world.open();
       await world.limitTo(50, locks(holdfast));
-      const lease = await holdfast.lock('leader').acquire();
-      await world.offer(53, 90_000, locks(holdfast));
-      const releasedAt = performance.now();
-      await lease.release();
-      expect(performance.now() - releasedAt).toBeLessThan(2_000);
+      let slowestMs = 0;
+      await world.offer(53, 90_000, async (name) => {
+        const lease = await holdfast.lock(name).acquire();
+        const releasedAt = performance.now();
+        await lease.release();
+        slowestMs = Math.max(slowestMs, performance.now() - releasedAt);
+      });
+      expect(slowestMs).toBeLessThan(3_000);
     }),
   );
 
@@ -119,6 +131,39 @@ describe('a group', () => {
     }),
   );
 
+  it.for([
+    ['before the first group', false],
+    ['during a group', true],
+  ] as const)('passes nobody over because of a stall %s', ([, stallsAgain]) =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      await world.limitTo(50, locks(holdfast));
+      await fallBehind(world, locks(holdfast, { waitMs: 100 }), 1_500);
+      const first = holdfast.lock('first').use(() => stallsAgain && world.stall(3_500), { waitMs: 3_500 });
+      const calls = world.burst(200, (_, i) => holdfast.lock(`${i}`).use(nothing, { waitMs: 60_000 }));
+      expect(await distinct([outcomeOf(first), ...calls])).toEqual(['done']);
+      // The requests that time out in the stall are repeated, so only the order of first requests is certain.
+      const order = [...new Set(world.sent.flatMap((one) => (isPing(one) ? [] : one.keys)))]
+        .map(Number)
+        .filter(Boolean);
+      expect(order).toHaveLength(200);
+      expect(order).toEqual(order.toSorted((a, b) => a - b));
+    }),
+  );
+
+  it('is not sized by repeated pings, which have no calls between them', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.rejection = new Error('The client is offline');
+      await world.offer(30, 3_000, locks(holdfast, { waitMs: 100 }));
+      await sleep(100);
+      const calls = world.burst(60, locks(holdfast));
+      world.rejection = undefined;
+      world.sent.length = 0;
+      await Promise.all(calls);
+      expect(world.sent.findLastIndex(isPing)).toBeGreaterThan(world.sent.findIndex((one) => !isPing(one)));
+    }));
+
   it('lies between two pings, even if its callers first yield to other waiters', () =>
     Congestion.play(async (world) => {
       const sentAt = new Map<Command | undefined, number>();
@@ -130,6 +175,7 @@ describe('a group', () => {
       const busy = holdfast.lock('busy');
       await busy.acquire();
       void outcomeOf(busy.acquire());
+      await sleep(100);
       await fallBehind(world, locks(holdfast, { waitMs: 100 }), 1_000);
       await Promise.all(world.burst(300, () => busy.acquire({ ttlMs: 12_345, waitMs: 2_000 })));
       const first = world.sent.find(({ tail }) => tail?.includes('12345'));

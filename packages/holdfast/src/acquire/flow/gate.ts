@@ -51,7 +51,7 @@ export class Gate {
   private maxBurst = MAX_BURST;
   /** The shortest round trip since the last group. */
   private usualMs = Infinity;
-  /** How long the overdue ping has taken in the end, if the lag began with a silence. */
+  /** How long the overdue ping has taken in the end. */
   private jumpedToMs = Infinity;
   /** The shortest round trip ever. */
   private distanceMs: number | undefined;
@@ -73,19 +73,18 @@ export class Gate {
     const now = this.session.clock.now();
     this.usualMs = Math.min(this.usualMs, roundTripMs ?? Infinity);
     if (roundTripMs !== undefined) this.distanceMs = Math.min(this.distanceMs ?? Infinity, roundTripMs);
-    const isSilent = now - silentSince > MAX_LAG_MS;
-    const isSlow = isSilent || (roundTripMs ?? 0) > MAX_LAG_MS;
+    const isSlow = now - silentSince > MAX_LAG_MS || (roundTripMs ?? 0) > MAX_LAG_MS;
     const answeredUpTo = silentSince - (roundTripMs ?? 0);
     if (answeredUpTo > this.unanswered.since) this.unanswered = { since: now, call: this.calls };
     const inFlight = this.calls - this.unanswered.call;
     this.tolerance.record(isSlow, now);
     if (isSlow && !this.isChecking && !this.tolerance.covers(inFlight))
-      void inRootContext(() => this.checkLag(isSilent));
+      void inRootContext(() => this.checkLag());
     if (this.state === 'open' && inFlight > this.maxBurst) this.enter('burst', inFlight);
   }
 
   /** A slow reply alone proves nothing: it may be old, or the event loop may have been blocked. */
-  private async checkLag(isSudden: boolean): Promise<void> {
+  private async checkLag(): Promise<void> {
     const { calls } = this;
     const { commandTimeoutMs } = this.session;
     this.isChecking = true;
@@ -101,7 +100,7 @@ export class Gate {
     this.isChecking = false;
     if (repliedAt === undefined) return;
     overdue.clear();
-    if (isSudden && this.state === 'behind') this.jumpedToMs = repliedAt - ping.sentAt;
+    if (this.state === 'behind') this.jumpedToMs = repliedAt - ping.sentAt;
   }
 
   private enter(state: 'burst' | 'behind', inFlight: number, pingBefore?: Ping): void {
@@ -121,7 +120,7 @@ export class Gate {
       this.warnIfDue();
     }
     this.maxBurst = Math.max(MAX_BURST, group.size);
-    if (this.state === 'behind') this.tolerance.caughtUp(group, this.session.clock.now());
+    this.tolerance.caughtUp(group, this.session.clock.now());
     this.state = 'open';
     this.jumpedToMs = Infinity;
     this.held.admitAll(group.neededMs);
@@ -146,7 +145,7 @@ export class Gate {
     // If the group's own jobs block the event loop, the server is not to blame.
     const blocks = new SilenceTimer({ timeUp() {} }, MAX_LAG_MS, false, beganAt);
     const endedAt = await after.outcome;
-    const blockedMs = beganAt === undefined ? 0 : blocks.blockedMs;
+    const { blockedMs } = blocks;
     blocks.clear();
     if (endedAt === undefined) await this.outlastSilence();
     else this.usualMs = (beganAt ?? endedAt) - (before ?? after).sentAt;

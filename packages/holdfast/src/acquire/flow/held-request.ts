@@ -98,7 +98,8 @@ class HeldRequest implements HeldCaller {
 
   /** A flight reads the result, acquires, and reads again. */
   get requests(): number {
-    return this.request.details.flight ? 3 : 1;
+    const { flight, hooks } = this.request.details;
+    return flight ? 3 : (hooks?.requests ?? 1);
   }
 
   hasLastChance(roundTripMs: number): boolean {
