@@ -41,7 +41,7 @@ test.each<[string, Partial<Setback>, Partial<Retries>, string]>([
   ['a refusal if the deadline has cut short a retry after a tie', {}, {}, 'refusal'],
   ['a failure without a tie', {}, { splits: 0 }, 'unreachable'],
   ['a failure after an earlier failure', {}, { failures: 1 }, 'unreachable'],
-  ['a failure after two round trips', { tookMs: 160 }, {}, 'unreachable'],
+  ['a failure once the replies are overdue', { tookMs: 90 }, {}, 'unreachable'],
   ['a failure before the deadline', { leftMs: 10 }, {}, 'unreachable'],
   ['a failure for an adoption', { isRefusalFinal: true }, {}, 'unreachable'],
 ])('too few replies are %s', (_, setback, retries, kind) => {

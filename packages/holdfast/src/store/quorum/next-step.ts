@@ -16,8 +16,8 @@ const MAX_CORRECTIONS = 3;
 const SPLIT = { leastMs: 2, mostMs: 50 };
 /** How long the others leave the nodes to the caller that has the first node's vote. */
 const YIELD_ROUND_TRIPS = 4;
-/** A silence that is shorter than this is no sign of an outage. */
-const SILENT_ROUND_TRIPS = 2;
+/** Healthy nodes also take this long, with their jitter. A longer silence may be an outage. */
+const SILENT_ROUND_TRIPS = 1.1;
 /** An attempt can time out this long before its deadline. */
 const EARLY_TIMER_MS = 1;
 
