@@ -10,6 +10,7 @@ describe('the next group of held callers', () => {
     ['assumes the worst about an unknown cost', { callers: 100, tookMs: 1_500 }, 50],
     ['grows at most eightfold', { callers: 100, costMs: 1, tookMs: 1 }, 800],
     ['grows if a pool has reordered the pings', { callers: 100, costMs: -5, tookMs: 1 }, 800],
+    ['grows although no call has come between the pings', { callers: 0, costMs: 1, tookMs: 5_000 }, 64],
     ['has at most 10,000 callers', { callers: 5_000, costMs: 1, tookMs: 1 }, 10_000],
     ['starts small after a silence', { callers: 0, tookMs: Infinity }, 8],
   ] as const)('%s', ([, round, size]) => {

@@ -47,7 +47,7 @@ export function nextGroup(
   // Passing callers over breaks their order, so it needs proof that the server is short of time.
   const isSaturated = costMs !== undefined && growth < MAX_GROWTH && !wasDelayed;
   return {
-    size: Math.max(MIN_SIZE, Math.min(MAX_SIZE, Math.floor(callers * growth))),
+    size: Math.max(MIN_SIZE, Math.min(MAX_SIZE, Math.floor(Math.max(MIN_SIZE, callers) * growth))),
     neededMs: isSaturated ? tookMs + Math.min(tookMs, budgetMs) : -Infinity,
   };
 }
