@@ -35,6 +35,8 @@ import { Tolerance } from './tolerance.ts';
 
 /** Only one call in so many reads the server's last reply, which keeps a free lock cheap. */
 const CHECK_EVERY = 8;
+/** A slower reply is worth a ping. The later a spike is noticed, the more of its requests time out. */
+const SLOW_MS = 500;
 /** A waiter may yield twice before it sends its request. */
 const TICKS_TO_SEND = 3;
 
@@ -73,7 +75,7 @@ export class Gate {
     const now = this.session.clock.now();
     this.usualMs = Math.min(this.usualMs, roundTripMs ?? Infinity);
     if (roundTripMs !== undefined) this.distanceMs = Math.min(this.distanceMs ?? Infinity, roundTripMs);
-    const isSlow = now - silentSince > MAX_LAG_MS || (roundTripMs ?? 0) > MAX_LAG_MS;
+    const isSlow = now - silentSince > SLOW_MS || (roundTripMs ?? 0) > SLOW_MS;
     const answeredUpTo = silentSince - (roundTripMs ?? 0);
     if (answeredUpTo > this.unanswered.since) this.unanswered = { since: now, call: this.calls };
     const inFlight = this.calls - this.unanswered.call;
