@@ -22,7 +22,7 @@ const MANY_PARTS = 10_000;
 type TogetherOutcome = Lease[] | { readonly taken: Part } | undefined;
 
 /** @param waitMs for how long it outlasts an outage */
-export type Together = (waitMs: number) => Promise<TogetherOutcome>;
+export type Together = (waitMs: number, isFirstRequest?: boolean) => Promise<TogetherOutcome>;
 
 /** Returns `undefined` if no script can acquire these parts. Sends nothing by itself. */
 export function together(
@@ -46,9 +46,10 @@ export function together(
   if (target === undefined) return undefined;
   const toLeases = (granted: Granted) =>
     plain.map((one, i) => new Lease(new Hold(session, one.stored, granted, each[i] ?? settings)));
-  return async (waitMs) => {
+  return async (waitMs, isFirstRequest = true) => {
     const request = prepare(context, target, { ...settings, waitMs }, options, {
       mode: 'retry',
+      isFirstRequest,
       names: stored.map(({ name }) => name),
     });
     if (stored.length > MANY_PARTS)

@@ -91,6 +91,17 @@ describe('a held caller', () => {
       expect(order).toEqual(order.toSorted((a, b) => a - b));
     }));
 
+  it('of all() is held only for its first part', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      await world.limitTo(50, locks(holdfast));
+      await fallBehind(world, locks(holdfast), 3_000);
+      const set = holdfast.all(['a', 'b', 'c', holdfast.semaphore('api', { limit: 5 })]);
+      const call = outcomeOf(set.use(nothing));
+      world.burst(400, locks(holdfast, { waitMs: 60_000 }));
+      expect(await call).toBe('done');
+    }));
+
   it('of singleFlight shares a run that has ended meanwhile, but not one that had expired or was forgotten', () =>
     Congestion.play(async (world) => {
       const [client] = world.clients() as [Connection];

@@ -17,7 +17,7 @@ const PATIENT_MS = { plain: 5_000, withSignal: 20_000 };
 /** Returns a promise if the request has to wait before it sends anything. */
 export function passGate({ gates, partsForCall }: Context, request: Request): Promise<void> | undefined {
   const { target, settings } = request;
-  const gate = gates.isManual || isUrgent(request) ? undefined : gates.of(target.key);
+  const gate = gates.isManual || isUrgent(request) || isFollowUp(request) ? undefined : gates.of(target.key);
   if (gate === undefined) return undefined;
   const sends = !(settings.localTurns && partsForCall().cohorts.hasQueueFor(request));
   if (sends) gate.arrive(target.key);
@@ -33,10 +33,14 @@ function wouldOvertake({ held }: Gate, { details: { names }, target }: Request):
   return names === undefined ? held.has(target.name) : names.some(held.has, held);
 }
 
+/** An `all()` is held only once. Afterwards it would lose its place, and block the parts that it has. */
+function isFollowUp({ details: { hooks, mode, isFirstRequest } }: Request): boolean {
+  return hooks?.isFollowUp ?? (mode === 'retry' && !isFirstRequest);
+}
+
 /** An adoption or an upgrade is about a lease that exists, and some scheduled jobs have no time to lose. */
 function isUrgent(request: Request): boolean {
   const { details, target, session } = request;
-  if (details.hooks?.isFollowUp) return true;
   return details.adopts || target.goesFirst || maxDelayMs(request) <= session.commandTimeoutMs;
 }
 
