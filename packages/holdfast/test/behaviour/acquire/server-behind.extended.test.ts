@@ -1,4 +1,4 @@
-/** Flow control with real clients. `simulation/flow-control.test.ts` has its rules. */
+/** Flow control with real clients. `simulation/flow-*.test.ts` have its rules. */
 import { test } from 'vitest';
 import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
