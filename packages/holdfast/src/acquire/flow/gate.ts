@@ -24,7 +24,7 @@
 import type { Session } from '../../session/session.ts';
 import type { Pings } from '../../store/pings.ts';
 import { inRootContext } from '../../util/background.ts';
-import { afterPendingIo } from '../../util/deadline.ts';
+import { afterPendingIo, pause, REPLY_GRACE_MS } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 import { Episode } from './episode.ts';
@@ -134,10 +134,20 @@ export class Gate {
     const { size } = this.held;
     const requestsEach = this.held.admitGroup(group, now) / group.size;
     // While the groups are still growing, a distant server has room for those that cannot wait for the next.
-    if (group.neededMs < 0) this.held.admitLeavers(this.distanceMs ?? 0);
+    if (group.neededMs < 0) void this.admitLeavers(this.distanceMs ?? 0);
     const callers = size - this.held.size;
     for (let i = 0; i < TICKS_TO_SEND; i++) await new Promise<void>((resolve) => nextTick<[]>(resolve));
     return { ...(await this.awaitReplies(callers, pingBefore)), requestsEach };
+  }
+
+  /** Goes on until the group's reply is due, for the callers that arrive meanwhile. */
+  private async admitLeavers(roundTripMs: number): Promise<void> {
+    const { clock } = this.session;
+    const until = clock.now() + roundTripMs;
+    do {
+      this.held.admitLeavers(roundTripMs);
+      await pause(REPLY_GRACE_MS / 2, undefined, false);
+    } while (clock.now() < until);
   }
 
   /** Resolves when the server has answered all that has been sent, or when nobody waits for that any more. */

@@ -1,5 +1,6 @@
 /** A `Request` at its server's gate. While it is held, it fails when and as it would have without a reply. */
 import { AcquireTimeoutError } from '../../errors.ts';
+import type { Hold } from '../../lease/hold.ts';
 import { patienceClass } from '../../protocol/holder-id.ts';
 import { isSilent } from '../../store/last-reply.ts';
 import { afterPendingIo, REPLY_GRACE_MS } from '../../util/deadline.ts';
@@ -50,15 +51,23 @@ function maxDelayMs({ isTry, settings: { minHoldMs }, target, details }: Request
 }
 
 /** Whether a few more round trips would cost the caller nothing. */
-function isPatient({ queues, details, settings, signal, ttlMs }: Request): boolean {
+function isPatient({ queues, details, settings, signal, ttlMs, within }: Request): boolean {
   const { waitMs, maxOutageMs, maxWaiters } = settings;
   // It would take up the room of the next caller.
   if (maxWaiters < Infinity) return false;
+  if (within.some(endsSoon)) return false;
   // The callers of a flight have deadlines of their own.
   if (!queues || details.flight) return false;
   // A lease that outlasts the wait cannot expire on its way, and the jobs before it could use up that wait.
   if (ttlMs > waitMs) return false;
   return Math.min(waitMs, maxOutageMs) > (signal ? PATIENT_MS.withSignal : PATIENT_MS.plain);
+}
+
+/** A nested call has only as much time as the lease around it, whatever its `waitMs`. */
+function endsSoon(hold: Hold): boolean {
+  const { renew, maxHoldMs = Infinity } = hold.settings;
+  const leftMs = renew ? hold.receivedAt + maxHoldMs - hold.session.clock.now() : hold.remainingMs();
+  return leftMs <= PATIENT_MS.plain;
 }
 
 class HeldRequest implements HeldCaller {
@@ -107,7 +116,8 @@ class HeldRequest implements HeldCaller {
   }
 
   hasLastChance(roundTripMs: number): boolean {
-    const { patience, session, waitedMs } = this.request;
+    const { patience, session, waitedMs, within } = this.request;
+    if (within.some(endsSoon)) return true;
     // One round trip for this group, its own, and one to spare.
     const neededMs = (this.requests + 2) * roundTripMs;
     // A recent call may have a signal with a short deadline, which we cannot see.
