@@ -55,6 +55,19 @@ describe('on a distant server with capacity to spare', () => {
     },
   );
 
+  it('the first reply ends the hold, even if its ping has just timed out', async () => {
+    for (let stallMs = 3_000; stallMs < 9_000; stallMs += 130)
+      await Congestion.play(async (world) => {
+        world.roundTripMs = ROUND_TRIP_MS;
+        const holdfast = await world.open();
+        world.stall(stallMs);
+        void world.offer(10, 3_000, locks(holdfast));
+        await sleep(stallMs);
+        const call = holdfast.lock('held').use(nothing, { waitMs: 1.6 * ROUND_TRIP_MS });
+        expect(await outcomeOf(call), `a stall of ${stallMs} ms`).toBe('done');
+      });
+  });
+
   it.for([{ maxHoldMs: 1_000 }, { ttlMs: 1_000, renew: false }])(
     'a call under a lease with %j does not wait behind a burst',
     (options) =>

@@ -24,7 +24,7 @@
 import type { Session } from '../../session/session.ts';
 import type { Pings } from '../../store/pings.ts';
 import { inRootContext } from '../../util/background.ts';
-import { afterPendingIo, pause, REPLY_GRACE_MS } from '../../util/deadline.ts';
+import { afterPendingIo, atMost, pause, REPLY_GRACE_MS } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 import { Episode } from './episode.ts';
@@ -159,7 +159,7 @@ export class Gate {
     const endedAt = await after.outcome;
     const { blockedMs } = blocks;
     blocks.clear();
-    if (endedAt === undefined) await this.outlastSilence();
+    if (endedAt === undefined) await this.outlastSilence(after);
     else this.usualMs = (beganAt ?? endedAt) - (before ?? after).sentAt;
     const [from, to] = [before?.firstReplyAt, after.firstReplyAt];
     return {
@@ -170,10 +170,16 @@ export class Gate {
     };
   }
 
-  private async outlastSilence(): Promise<void> {
+  private async outlastSilence(timedOut: Ping): Promise<void> {
     this.enter('behind', 0);
-    do this.onSilence();
-    while (this.held.size > 0 && (await this.ping().outcome) === undefined);
+    for (let last = timedOut; this.held.size > 0; ) {
+      this.onSilence();
+      const next = this.ping();
+      // A reply that is already on its way saves the held callers a round trip.
+      await atMost(this.distanceMs ?? 0, Promise.race([last.firstReply, next.outcome]));
+      if ((last.firstReplyAt ?? (await next.outcome)) !== undefined) return;
+      last = next;
+    }
   }
 
   private ping(): Ping {

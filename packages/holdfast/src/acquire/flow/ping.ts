@@ -12,6 +12,8 @@ export interface Ping {
   readonly outcome: Promise<number | undefined>;
   /** When the first attempt was answered, even after the timeout. Only its place among the commands is known. */
   firstReplyAt?: number;
+  /** Resolves once `firstReplyAt` is set. */
+  readonly firstReply: Promise<void>;
 }
 
 /**
@@ -20,7 +22,8 @@ export interface Ping {
  */
 export function pingUntilReply(send: (isRepeat: boolean) => Promise<boolean>, timeoutMs: number): Ping {
   const { promise, resolve } = withResolvers<number | undefined>();
-  const ping: Ping = { sentAt: performance.now(), outcome: promise };
+  const first = withResolvers<void>();
+  const ping: Ping = { sentAt: performance.now(), outcome: promise, firstReply: first.promise };
   let isOver = false;
   let repeat: NodeJS.Timeout | undefined;
   const end = (repliedAt?: number) => {
@@ -38,7 +41,10 @@ export function pingUntilReply(send: (isRepeat: boolean) => Promise<boolean>, ti
     repeatAfter(REPEAT.unansweredMs);
     const sentAt = performance.now();
     const hasReply = await send(isRepeat);
-    if (hasReply && !isRepeat) ping.firstReplyAt = performance.now();
+    if (hasReply && !isRepeat) {
+      ping.firstReplyAt = performance.now();
+      first.resolve();
+    }
     if (hasReply) end(performance.now());
     // A client without a connection rejects at once. GLIDE times out after 250 ms, but has sent the ping.
     else repeatAfter(performance.now() - sentAt < REPEAT.unsentMs ? REPEAT.unsentMs : REPEAT.timedOutMs);
