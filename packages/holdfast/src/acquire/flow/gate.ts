@@ -24,7 +24,7 @@
 import type { Session } from '../../session/session.ts';
 import type { Pings } from '../../store/pings.ts';
 import { inRootContext } from '../../util/background.ts';
-import { afterPendingIo, atMost, pause, REPLY_GRACE_MS } from '../../util/deadline.ts';
+import { afterPendingIo, pause, REPLY_GRACE_MS } from '../../util/deadline.ts';
 import { nextTick } from '../../util/real-timers.ts';
 import { SilenceTimer } from '../../util/silence-timer.ts';
 import { Episode } from './episode.ts';
@@ -176,7 +176,7 @@ export class Gate {
       this.onSilence();
       const next = this.ping();
       // A reply that is already on its way saves the held callers a round trip.
-      await atMost(this.distanceMs ?? 0, Promise.race([last.firstReply, next.outcome]));
+      await Promise.race([last.firstReply, next.outcome, pause(this.distanceMs ?? 0, undefined, false)]);
       if ((last.firstReplyAt ?? (await next.outcome)) !== undefined) return;
       last = next;
     }
