@@ -36,6 +36,7 @@ const VERSIONS = [
       '1.7.0+3f2c473a',
       '1.8.0',
       '1.9.0',
+      '1.10.0',
     ] as const
   ).map((version) => ({
     version,
