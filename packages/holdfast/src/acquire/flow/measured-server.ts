@@ -1,0 +1,81 @@
+/** What has been measured of one server. Its gate reports calls, replies and pings, and asks how it is doing. */
+import type { LastReply } from '../../store/last-reply.ts';
+import { type Group, isSteady, MAX_BURST, MAX_LAG_MS } from './group.ts';
+import { Tolerance } from './tolerance.ts';
+
+/** A slower reply is worth a ping. The later a spike is noticed, the more of its requests time out. */
+const SLOW_MS = 500;
+
+export class MeasuredServer {
+  /** The calls that have arrived while it was not behind. */
+  calls = 0;
+  /** No call since this one has been answered. */
+  private unanswered = { since: -Infinity, call: 0 };
+  private maxBurst = MAX_BURST;
+  private hasSlowReply = false;
+  private readonly tolerance = new Tolerance();
+  /** The shortest round trip since the last group. */
+  private usualMs = Infinity;
+  /** The shortest round trip ever. */
+  private shortestMs = Infinity;
+  /** How long the overdue ping has taken in the end. */
+  private jumpedToMs = Infinity;
+
+  /** Returns the number of this call. */
+  countCall(): number {
+    return ++this.calls;
+  }
+
+  recordReply({ silentSince, roundTripMs }: LastReply, now: number): void {
+    this.usualMs = Math.min(this.usualMs, roundTripMs ?? Infinity);
+    this.shortestMs = Math.min(this.shortestMs, roundTripMs ?? Infinity);
+    this.hasSlowReply = now - silentSince > SLOW_MS || (roundTripMs ?? 0) > SLOW_MS;
+    this.tolerance.record(this.hasSlowReply, now);
+    const answeredUpTo = silentSince - (roundTripMs ?? 0);
+    if (answeredUpTo > this.unanswered.since) this.unanswered = { since: now, call: this.calls };
+  }
+
+  /** The ping before a group, which has had to wait for none of that group's calls. */
+  recordGroupPing(roundTripMs: number): void {
+    this.usualMs = roundTripMs;
+  }
+
+  recordOverduePing(roundTripMs: number): void {
+    this.jumpedToMs = roundTripMs;
+  }
+
+  /** All held callers fit into this group. */
+  recordCaughtUp(group: Group, now: number): void {
+    this.maxBurst = Math.max(MAX_BURST, group.size);
+    this.tolerance.caughtUp(group, now);
+    this.jumpedToMs = Infinity;
+  }
+
+  get unansweredCalls(): number {
+    return this.calls - this.unanswered.call;
+  }
+
+  /** Whether it is worth a ping. A slow reply alone may be old, or the event loop may have been blocked. */
+  get isSlow(): boolean {
+    return this.hasSlowReply && !this.tolerance.covers(this.unansweredCalls);
+  }
+
+  get hasBurst(): boolean {
+    return this.unansweredCalls > this.maxBurst;
+  }
+
+  /** A ping that takes longer shows that it is behind. */
+  get overdueMs(): number {
+    return this.usualMs + MAX_LAG_MS;
+  }
+
+  /** The round trip without any backlog; 0 before the first reply. */
+  get distanceMs(): number {
+    return this.shortestMs < Infinity ? this.shortestMs : 0;
+  }
+
+  /** @param nextPingMs the round trip of the ping after the overdue one */
+  hasBecomeDistant(nextPingMs: number): boolean {
+    return isSteady(this.jumpedToMs, nextPingMs);
+  }
+}
