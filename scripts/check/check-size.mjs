@@ -6,8 +6,8 @@ import { bundleSize } from '../../packages/bench/dist/bundle-size.js';
 const BUDGET = {
   'holdfast, minified': 455,
   'holdfast, gzipped': 145,
-  'holdfast/lock, minified': 250,
-  'holdfast/lock, gzipped': 84,
+  'holdfast/lock, minified': 254,
+  'holdfast/lock, gzipped': 85,
   installed: 6_200,
 };
 

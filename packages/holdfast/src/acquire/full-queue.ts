@@ -17,5 +17,7 @@ export function outageBehind(backlog: Backlog, { store, clock }: Session, key: s
   if (isCutOff || isSilent({ ...last, silentSince }, clock.now(), backlog.isStalled ? 0 : Infinity))
     return new Error('no reply from the server');
   // A refusal from before these callers may belong to an outage that has ended.
-  return refusal !== undefined && refusal.at >= backlog.createdAt ? refusal.error : undefined;
+  if (refusal === undefined) return undefined;
+  const isHeldForIt = last.isRefusingAll && backlog.outage.error !== undefined;
+  return refusal.at >= backlog.createdAt || isHeldForIt ? refusal.error : undefined;
 }

@@ -3,7 +3,7 @@ import { type Client, type Command, Holdfast, type HoldfastOptions } from '../..
 import { seed } from '../behaviour/support/seed.ts';
 import { Connection } from './connection.ts';
 import { sleep } from './distant.ts';
-import { LimitedServer } from './limited-server.ts';
+import { LimitedServer, type Refusal } from './limited-server.ts';
 import { play, type Simulation } from './seeded.ts';
 import type { Owner } from './virtual-time.ts';
 import { EPOCH_MS } from './world.ts';
@@ -23,6 +23,9 @@ export class Congestion {
   roundTripMs = 1;
   /** While set, the clients reject every command with it. */
   rejection: Error | undefined;
+  /** The class of the instances, which a control replaces with that of a release. */
+  library = Holdfast;
+  private readonly connections: Connection[] = [];
   private readonly instances: Holdfast[] = [];
   private readonly finished: { calledAt: number; at: number }[] = [];
   private jobs = 0;
@@ -49,13 +52,17 @@ export class Congestion {
     });
   }
 
-  /** One for each server. */
-  clients(): Client[] {
+  /**
+   * One for each server.
+   * @param resends see `Connection`
+   */
+  clients(resends = true): Client[] {
     const { time, networkRandom: random } = this.simulation;
     const delayMs = () => this.roundTripMs / 2 + random() / 10;
     return this.servers.map((server) => {
       const network = { time, server: server.model, random, delayMs, serve: server.accept(), log() {} };
-      const connection = new Connection(network, this.owner, true);
+      const connection = new Connection(network, this.owner, resends);
+      this.connections.push(connection);
       const send = (command: Command) => {
         this.sent.push(command);
         return this.rejection ? Promise.reject(this.rejection) : connection.send(command);
@@ -66,7 +73,7 @@ export class Congestion {
 
   /** An instance that has taken a lock before. */
   async open(options?: HoldfastOptions, clients = this.clients()): Promise<Holdfast> {
-    const holdfast = new Holdfast(clients, options);
+    const holdfast = new this.library(clients, options);
     holdfast.on('warning', (warning) => this.warnings.push(warning));
     this.instances.push(holdfast);
     await Promise.all(this.burst(3, (name) => holdfast.lock(name).use(() => {})));
@@ -86,6 +93,15 @@ export class Congestion {
 
   stall(ms: number): void {
     for (const server of this.servers) server.stall(ms);
+  }
+
+  refuse(word: Refusal, ms: number): void {
+    for (const server of this.servers) server.refuse(word, ms);
+  }
+
+  /** Cuts all connections. They queue their commands until they are back. */
+  disconnect(ms: number): void {
+    for (const connection of this.connections) connection.cut(ms);
   }
 
   /** Blocks the event loop. */

@@ -10,8 +10,8 @@ export interface Network {
   readonly random: () => number;
   /** The one-way delay of each packet. By default it is short, with rare long ones. */
   readonly delayMs?: () => number;
-  /** Runs a command when the server has time for it. By default, commands take no time. */
-  readonly serve?: (run: () => void, command: Command) => void;
+  /** Runs or refuses a command when the server has time for it. By default, commands take no time. */
+  readonly serve?: (run: (refusal?: Error) => void, command: Command) => void;
   /** For debugging a single run. */
   readonly log: (text: () => string) => void;
 }
@@ -123,7 +123,7 @@ export class Connection implements Client {
     for (const subscriber of this.subscribers) subscriber.cut(ms);
   }
 
-  cut(): void {
+  cut(forMs?: number): void {
     if (!this.isUp) return;
     this.isUp = false;
     const lost = [...this.unanswered];
@@ -134,15 +134,15 @@ export class Connection implements Client {
         if (this.resends || !lost.includes(sent)) this.write(sent);
         else this.settle(sent, () => sent.reject(new Error('Socket closed unexpectedly')));
       }
-    });
+    }, forMs);
   }
 
   private write(sent: Sent): void {
     const { name, head = [], keys, tail = [] } = sent.command;
     const { serve = (now) => now() } = this.network;
-    const run = () => {
+    const run = (refusal?: Error) => {
       const args = [...head, ...keys, ...tail];
-      const answer = this.answer(name, args);
+      const answer = refusal ? { error: refusal } : this.answer(name, args);
       this.network.log(
         () => `${formatCommand(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`,
       );

@@ -1,5 +1,5 @@
 /**
- * A model server that needs time for each call, and can stall. Busy connections get equal shares, since Redis
+ * A model server that needs time for each call, and can stall or refuse calls. Busy connections get equal shares, since Redis
  * reads the same number of bytes from each in turn.
  */
 import type { Command } from '../../src/index.ts';
@@ -8,6 +8,14 @@ import type { VirtualTime } from './virtual-time.ts';
 import { EPOCH_MS } from './world.ts';
 
 export const isPing = ({ head }: Command): boolean => head?.[0] === 'return 1';
+
+export const REFUSALS = {
+  LOADING: 'LOADING Redis is loading the dataset in memory',
+  BUSY: 'BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.',
+  READONLY: "READONLY You can't write against a read only replica.",
+  NOREPLICAS: 'NOREPLICAS Not enough good replicas to write.',
+};
+export type Refusal = keyof typeof REFUSALS;
 
 /** In calls. A batch begins with a plan of three characters for each call, which counts their keys. */
 function costOf(command: Command): number {
@@ -22,6 +30,7 @@ export class LimitedServer {
   msPerCall = 0;
   calls = 0;
   private stalledUntil = 0;
+  private refusal: { readonly word: Refusal; readonly error: Error; readonly until: number } | undefined;
   private isBusy = false;
   /** Start-time fair queueing: a command's turn is the cost of those before it on its connection. */
   private readonly queue: { run(): void; cost: number; turn: number }[] = [];
@@ -35,11 +44,25 @@ export class LimitedServer {
     this.stalledUntil = this.time.now + ms;
   }
 
+  /** Refuses commands until `ms` from now, which takes it no time. A refusal of writes spares the pings. */
+  refuse(word: Refusal, ms: number): void {
+    this.refusal = { word, error: new Error(REFUSALS[word]), until: this.time.now + ms };
+  }
+
+  private refusalOf(command: Command): Error | undefined {
+    if (this.refusal === undefined) return undefined;
+    const { word, error, until } = this.refusal;
+    const isSpared = isPing(command) && (word === 'READONLY' || word === 'NOREPLICAS');
+    return isSpared || Math.max(this.time.now, this.stalledUntil) >= until ? undefined : error;
+  }
+
   /** Returns the `serve` of one connection. */
-  accept(): (run: () => void, command: Command) => void {
+  accept(): (run: (refusal?: Error) => void, command: Command) => void {
     let endsAt = 0;
-    return (run, command) => {
-      const cost = costOf(command);
+    return (runOrRefuse, command) => {
+      const refusal = this.refusalOf(command);
+      const run = () => runOrRefuse(refusal);
+      const cost = refusal ? 0 : costOf(command);
       const turn = Math.max(endsAt, this.turn);
       endsAt = turn + cost;
       this.queue.splice(this.queue.findLastIndex((one) => one.turn <= turn) + 1, 0, { run, cost, turn });

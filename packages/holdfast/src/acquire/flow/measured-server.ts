@@ -11,6 +11,10 @@ export class MeasuredServer {
   calls = 0;
   /** No call since this one has been answered. */
   private unanswered = { since: -Infinity, call: 0 };
+  /** The calls that were sent since its last reply other than LOADING or BUSY, which came at `servedAt`. */
+  private unservedCalls = 0;
+  private servedAt: number | undefined;
+  private isRefusingAll = false;
   private maxBurst = MAX_BURST;
   private hasSlowReply = false;
   private readonly tolerance = new Tolerance();
@@ -23,10 +27,24 @@ export class MeasuredServer {
 
   /** Returns the number of this call. */
   countCall(): number {
+    this.unservedCalls++;
     return ++this.calls;
   }
 
-  recordReply({ silentSince, roundTripMs }: LastReply, now: number): void {
+  countGroup(callers: number): void {
+    this.unservedCalls += callers;
+  }
+
+  /** Unlike `recordReply`, this also applies while it is behind, when round trips include its backlog. */
+  recordRefusals({ servedAt, isRefusingAll = false }: LastReply): void {
+    if (servedAt !== this.servedAt) this.unservedCalls = 0;
+    this.servedAt = servedAt;
+    this.isRefusingAll = isRefusingAll;
+  }
+
+  recordReply(last: LastReply, now: number): void {
+    const { silentSince, roundTripMs } = last;
+    this.recordRefusals(last);
     this.usualMs = Math.min(this.usualMs, roundTripMs ?? Infinity);
     this.shortestMs = Math.min(this.shortestMs, roundTripMs ?? Infinity);
     this.hasSlowReply = now - silentSince > SLOW_MS || (roundTripMs ?? 0) > SLOW_MS;
@@ -57,7 +75,16 @@ export class MeasuredServer {
 
   /** Whether it is worth a ping. A slow reply alone may be old, or the event loop may have been blocked. */
   get isSlow(): boolean {
+    if (this.isRefusingAll && this.hasManyUnserved) return true;
     return this.hasSlowReply && !this.tolerance.covers(this.unansweredCalls);
+  }
+
+  /**
+   * Whether LOADING and BUSY count as silence. Refused callers retry several times a second, and all arrive at
+   * once when the refusals end. A few of them cost nothing, and get their locks sooner if they are not held.
+   */
+  get hasManyUnserved(): boolean {
+    return this.unservedCalls > MAX_BURST;
   }
 
   get hasBurst(): boolean {

@@ -18,6 +18,8 @@ import { CALLS_SHARE_WORK } from '../../util/runtime.ts';
  * a quarter of the keys.
  */
 const PROBE_KEYS = 64;
+/** So many keys all lie on one of two equal shards with a probability of 2^-16. */
+const SAMPLE_KEYS = 16;
 const PROBE_TTL_MS = 60_000;
 /** The delay before a failed probe is repeated. */
 const RETRY_MS = 10_000;
@@ -48,6 +50,12 @@ export class Sharding {
    */
   get checksSlots(): boolean {
     return this.client.cluster || this.crossSlot;
+  }
+
+  /** Unused keys that a proxy would spread over its shards. None if the client knows each key's server. */
+  sampleKeys(): string[] {
+    if (this.client.cluster || this.state === 'single') return [];
+    return Array.from({ length: SAMPLE_KEYS }, (_, index) => this.probeKey(index));
   }
 
   /** Records a CROSSSLOT error. */

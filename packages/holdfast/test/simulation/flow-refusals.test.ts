@@ -1,0 +1,235 @@
+/** Flow control while a server replies promptly, but refuses. `outages.test.ts` has the recovery under load. */
+import { describe, expect, it } from 'vitest';
+import type { Client, Command, Holdfast } from '../../src/index.ts';
+import { Mutex } from '../../src/integrations/redis-semaphore/index.ts';
+import { Congestion, type Job, outcomeOf } from './congestion.ts';
+import { sleep } from './distant.ts';
+import { abortsAfter, commandsFor, distinct, intercepted, locks, nothing, warningsOf } from './flow.ts';
+import { isPing, REFUSALS } from './limited-server.ts';
+
+/** Makes that many calls, which give up soon, and lets a second pass with one call that keeps waiting. */
+async function callMany(world: Congestion, calls: number, holdfast: Holdfast, prefix = ''): Promise<void> {
+  const job: Job = (name) => holdfast.lock(prefix + name).use(nothing, { waitMs: 60 });
+  for (let i = 0; i < calls; i += 20, await sleep(10)) world.burst(20, job);
+  await sleep(1_000);
+  void outcomeOf(holdfast.lock(`${prefix}patient`).use(nothing, { waitMs: 60_000 }));
+}
+
+/** Whether a call for that name sends nothing. */
+async function isHeld(world: Congestion, holdfast: Holdfast, name = 'next'): Promise<boolean> {
+  await outcomeOf(holdfast.lock(name).use(nothing, { waitMs: 60 }));
+  return commandsFor(world, name).length === 0;
+}
+
+/** Answers LOADING to the commands whose first key it has. */
+const loadingShard = (client: Client | undefined, has: (key: string) => boolean): Client =>
+  intercepted(client, ({ keys: [key = ''] }: Command, send) =>
+    has(key) ? sleep(1).then(() => Promise.reject(new Error(REFUSALS.LOADING))) : send(),
+  );
+
+describe('a server that refuses', () => {
+  it.for([
+    { word: 'LOADING', calls: 480, holds: false },
+    { word: 'LOADING', calls: 540, holds: true },
+    { word: 'BUSY', calls: 540, holds: true },
+    { word: 'READONLY', calls: 540, holds: false },
+    { word: 'NOREPLICAS', calls: 540, holds: false },
+  ] as const)('$calls calls with $word holds the next: $holds', ({ word, calls, holds }) =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.refuse(word, 3_000);
+      await callMany(world, calls, holdfast);
+      expect(await isHeld(world, holdfast)).toBe(holds);
+    }),
+  );
+
+  it.for([
+    { calls: 100, holds: false },
+    { calls: 540, holds: true },
+  ])('$calls calls after a stall keeps callers held: $holds', ({ calls, holds }) =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.stall(3_000);
+      world.refuse('BUSY', 6_000);
+      await callMany(world, calls, holdfast);
+      await world.offer(30, 1_000, locks(holdfast));
+      expect(await isHeld(world, holdfast, 'in the stall')).toBe(true);
+      await sleep(2_000);
+      expect(await isHeld(world, holdfast)).toBe(holds);
+    }),
+  );
+
+  it('counts only calls that are refused in a row', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.refuse('LOADING', 1_000);
+      await callMany(world, 400, holdfast);
+      await sleep(10);
+      world.refuse('LOADING', 3_000);
+      await callMany(world, 400, holdfast);
+      expect(await isHeld(world, holdfast)).toBe(false);
+    }));
+
+  it('gets its held callers in order within 250 ms of the end, after one warning', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      const endsAt = performance.now() + 9_000;
+      world.refuse('LOADING', 9_000);
+      await callMany(world, 540, holdfast);
+      const order: number[] = [];
+      const calls = await world.offer(3, 7_000, (_, i) => holdfast.lock('chat').use(() => order.push(i)));
+      expect(await distinct(calls)).toEqual(['done']);
+      expect(performance.now() - endsAt).toBeLessThan(250);
+      expect(order).toEqual(order.toSorted((a, b) => a - b));
+      expect(warningsOf(world, 'HOLDFAST_SERVER_BEHIND')).toHaveLength(1);
+      expect(await isHeld(world, holdfast)).toBe(false);
+    }));
+
+  it('is named in the warning of an infinite wait', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.refuse('LOADING', 6_000);
+      await callMany(world, 540, holdfast);
+      const call = outcomeOf(holdfast.lock('held').use(nothing, { waitMs: Infinity }));
+      await sleep(3_500);
+      expect(commandsFor(world, 'held')).toEqual([]);
+      expect(warningsOf(world, 'HOLDFAST_STILL_TRYING')[0]?.message).toContain('LOADING');
+      expect(await call).toBe('done');
+    }));
+
+  it('gets no more pings after close(), which ends the held calls', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.refuse('LOADING', 60_000);
+      await callMany(world, 540, holdfast);
+      const calls = world.burst(3, locks(holdfast));
+      await holdfast.close();
+      expect(await distinct(calls)).toEqual(['ClosedError']);
+      world.sent.length = 0;
+      await sleep(5_000);
+      expect(world.sent).toEqual([]);
+    }));
+
+  it('holds no caller of a drop-in, since the original reports the refusal at once', () =>
+    Congestion.play(async (world) => {
+      const [client] = world.clients();
+      const job: Job = (name) => new Mutex(client as never, name, { refreshInterval: 0 }).acquire();
+      await job('warm', 0);
+      world.refuse('LOADING', 60_000);
+      await world.offer(400, 2_500, job);
+      const calledAt = performance.now();
+      await expect(job('last', 0)).rejects.toThrow('LOADING');
+      expect(performance.now() - calledAt).toBeLessThan(10);
+    }));
+});
+
+describe('a held caller fails as a refused one does', () => {
+  const CALLS: Record<string, (holdfast: Holdfast, name: string) => Promise<unknown>> = {
+    wait: (holdfast, name) => holdfast.lock(name).acquire({ waitMs: 500 }),
+    'short wait': (holdfast, name) => holdfast.lock(name).acquire({ waitMs: 20 }),
+    try: (holdfast, name) => holdfast.lock(name).tryAcquire(),
+    signal: (holdfast, name) => holdfast.lock(name).acquire({ signal: abortsAfter(300) }),
+    maxOutageMs: (holdfast, name) => holdfast.lock(name).acquire({ maxOutageMs: 300 }),
+    'short maxOutageMs': (holdfast, name) => holdfast.lock(name).acquire({ maxOutageMs: 20 }),
+    'full queue': async (holdfast, name) => {
+      const lock = holdfast.lock(name, { maxWaiters: 1, waitMs: 500 });
+      for (const call of [lock.acquire(), lock.acquire()]) void outcomeOf(call);
+      await sleep(5);
+      await lock.acquire();
+    },
+    localTurns: async (holdfast, name) => {
+      const lock = holdfast.lock(name, { localTurns: true });
+      void outcomeOf(lock.acquire({ waitMs: 1_000 }));
+      await lock.acquire({ waitMs: 500 });
+    },
+    semaphore: (holdfast, name) => holdfast.semaphore(name, { limit: 2 }).acquire({ waitMs: 500 }),
+    set: (holdfast, name) => holdfast.all([name, `${name}:b`]).acquire({ waitMs: 500 }),
+    'set with a semaphore': (holdfast, name) =>
+      holdfast.all([name, holdfast.semaphore(`${name}:b`, { limit: 2 })]).acquire({ waitMs: 500 }),
+    identifier: (holdfast, name) => holdfast.lock(name).acquire({ identifier: 'owner', waitMs: 500 }),
+    flight: (holdfast, name) => holdfast.singleFlight(name, nothing, { waitMs: 500 }),
+    transaction: (holdfast, name) => holdfast.lock(name, { waitMs: 500 }).transact([['GET', 'a']], nothing),
+  };
+  const SINGLE_SERVER_ONLY = ['flight', 'transaction'];
+
+  /** For each call: the class of its error, whether that names the refusal, and when it came. */
+  async function failuresAfter(refusedCalls: number, nodes: number) {
+    const failures: Record<string, { name: string; saysWhy: boolean; ms: number; isSent: boolean }> = {};
+    await Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      world.refuse('LOADING', 15_000);
+      await callMany(world, refusedCalls, holdfast);
+      for (const [kind, call] of Object.entries(CALLS)) {
+        if (nodes > 1 && SINGLE_SERVER_ONLY.includes(kind)) continue;
+        const calledAt = performance.now();
+        const error = (await call(holdfast, `<${kind}>`).catch((thrown) => thrown)) as Error;
+        const saysWhy = `${error.message} ${error.cause}`.includes('LOADING');
+        const isSent = commandsFor(world, `<${kind}>`).length > 0;
+        failures[kind] = { name: error.name, saysWhy, ms: performance.now() - calledAt, isSent };
+      }
+    }, nodes);
+    return failures;
+  }
+
+  it('on one server', () => compare(1));
+  it('over a quorum', { tags: ['extended'], timeout: 300_000 }, () => compare(3));
+
+  async function compare(nodes: number): Promise<void> {
+    const [refused, held] = [await failuresAfter(0, nodes), await failuresAfter(540, nodes)];
+    for (const [kind, { name, saysWhy, ms }] of Object.entries(refused)) {
+      expect.soft(held[kind], kind).toMatchObject({ name, saysWhy, isSent: false });
+      // A refused call gives up early if its next retry would come too late.
+      expect.soft(Math.abs((held[kind]?.ms ?? Infinity) - ms), kind).toBeLessThan(110);
+    }
+  }
+});
+
+describe('one loading shard', () => {
+  it('of a Cluster holds only its own names', () =>
+    Congestion.play(async (world) => {
+      const isLoading = (key: string) => key.startsWith('loading');
+      const cluster = Object.create(loadingShard(world.clients()[0], isLoading), {
+        cluster: { value: true },
+        nodeOf: { value: (key: string) => (isLoading(key) ? 'b' : 'a') },
+      });
+      const holdfast = await world.open({}, [cluster]);
+      await callMany(world, 540, holdfast, 'loading:');
+      expect(await outcomeOf(holdfast.lock('healthy').use(nothing, { waitMs: 60 }))).toBe('done');
+      await outcomeOf(holdfast.lock('loading:held').use(nothing, { waitMs: 60 }));
+      expect(warningsOf(world, 'HOLDFAST_SERVER_BEHIND')).toEqual([]);
+      await sleep(5_000);
+      expect(warningsOf(world, 'HOLDFAST_SERVER_BEHIND')[0]?.message).toContain('on node b');
+    }));
+
+  it('behind a proxy holds nobody, even if all recent calls were for that shard', () =>
+    Congestion.play(async (world) => {
+      // It has the names of the flood, and every other key of the shard probe.
+      const isLoading = (key: string) => /^loading|probe:\d*[02468]:/.test(key);
+      const holdfast = await world.open({}, [loadingShard(world.clients()[0], isLoading)]);
+      await callMany(world, 540, holdfast, 'loading:');
+      const flood = world.offer(200, 2_000, (name) =>
+        holdfast.lock(`loading:${name}`).use(nothing, { waitMs: 60 }),
+      );
+      await sleep(1_500);
+      expect(await outcomeOf(holdfast.lock('healthy').use(nothing, { waitMs: 60 }))).toBe('done');
+      await flood;
+    }));
+});
+
+describe('in a quorum of three', { tags: ['extended'], timeout: 300_000 }, () => {
+  it.for([
+    { loading: 1, down: 0, holds: false },
+    { loading: 2, down: 0, holds: true },
+    { loading: 1, down: 1, holds: true },
+  ])('$loading loading and $down silent nodes hold callers: $holds', ({ loading, down, holds }) =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open();
+      for (const server of world.servers.slice(0, loading)) server.refuse('LOADING', 6_000);
+      for (const server of world.servers.slice(loading, loading + down)) server.stall(6_000);
+      await callMany(world, 540, holdfast);
+      await world.offer(10, 2_000, locks(holdfast, { waitMs: 60 }));
+      expect(await isHeld(world, holdfast)).toBe(holds);
+      expect(world.sent.some(isPing)).toBe(holds);
+    }, 3),
+  );
+});
