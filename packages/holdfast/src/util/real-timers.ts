@@ -32,3 +32,8 @@ export function nextTurnInMemory(callback: () => void): void {
   if (isFake(setTimeout) || setTimeout !== realTimeout) void Promise.resolve().then(callback);
   else realImmediate(callback);
 }
+
+/** Resolves when the event loop has left its I/O phase, even under a test's fake timers. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => (isFake(setImmediate) ? realImmediate(resolve) : setImmediate(resolve)));
+}

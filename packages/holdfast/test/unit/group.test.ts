@@ -12,6 +12,12 @@ describe('the next group of held callers', () => {
     ['grows if a pool has reordered the pings', { callers: 100, costMs: -5, tookMs: 1 }, 800],
     ['grows although no call has come between the pings', { callers: 0, costMs: 1, tookMs: 5_000 }, 64],
     ['has at most 10,000 callers', { callers: 5_000, costMs: 1, tookMs: 1 }, 10_000],
+    [
+      'has at most 2,000 if the server is near',
+      { callers: 1_198, costMs: 1, tookMs: 1, distanceMs: 20 },
+      2_000,
+    ],
+    ['has more to spare round trips', { callers: 1_198, costMs: 1, tookMs: 50, distanceMs: 50 }, 5_000],
     ['starts small after a silence', { callers: 0, tookMs: Infinity }, 8],
   ] as const)('%s', ([, round, size]) => {
     expect(nextGroup(round, 3_000).size).toBe(size);

@@ -6,8 +6,11 @@ export const MAX_LAG_MS = 750;
 export const MAX_BURST = 500;
 /** A smaller group would be too cheap to measure. */
 const MIN_SIZE = 8;
-/** With more, this process could be busy until their leases have expired. */
-const MAX_SIZE = 10_000;
+/**
+ * A group and its replies block the event loop, which the pings do not measure: 10,000 callers for over a
+ * second, in which held leases can expire. So only a distant server gets that many, to spare round trips.
+ */
+const MAX_SIZE = { near: 2_000, distant: 10_000, perMsOfDistance: 100 };
 const MAX_GROWTH = 8;
 
 /** What pings have shown about the last group. */
@@ -21,6 +24,8 @@ export interface Round {
   readonly costMs?: number | undefined;
   /** Whether `tookMs` includes a stall or an old backlog, and so says nothing about the next group. */
   readonly wasDelayed?: boolean;
+  /** The round trip without any backlog. */
+  readonly distanceMs?: number;
 }
 
 export interface Group {
@@ -38,7 +43,7 @@ export function isSteady(firstMs: number, secondMs: number): boolean {
 }
 
 export function nextGroup(
-  { callers, requestsEach = 1, tookMs, costMs, wasDelayed }: Round,
+  { callers, requestsEach = 1, tookMs, costMs, wasDelayed, distanceMs = Infinity }: Round,
   commandTimeoutMs: number,
 ): Group {
   // The releases of one group come before the requests of the next, and neither may time out.
@@ -46,8 +51,9 @@ export function nextGroup(
   const growth = Math.min(MAX_GROWTH, budgetMs / Math.max(0, requestsEach * (costMs ?? tookMs)));
   // Passing callers over breaks their order, so it needs proof that the server is short of time.
   const isSaturated = costMs !== undefined && growth < MAX_GROWTH && !wasDelayed;
+  const maxSize = Math.min(MAX_SIZE.distant, Math.max(MAX_SIZE.near, distanceMs * MAX_SIZE.perMsOfDistance));
   return {
-    size: Math.max(MIN_SIZE, Math.min(MAX_SIZE, Math.floor(Math.max(MIN_SIZE, callers) * growth))),
+    size: Math.max(MIN_SIZE, Math.floor(Math.min(maxSize, Math.max(MIN_SIZE, callers) * growth))),
     neededMs: isSaturated ? tookMs + Math.min(tookMs, budgetMs) : -Infinity,
   };
 }

@@ -1,5 +1,5 @@
 /** Flow control with real clients. `simulation/flow-*.test.ts` have its rules. */
-import { test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
 import { clients } from '../../suites/clients.ts';
@@ -28,3 +28,37 @@ test.concurrent.for(['ioredis 5', 'node-redis 6'] as const)(
     expect(warnings).toBe(1);
   },
 );
+
+async function patientInstance() {
+  const server = await startServer();
+  const { client, end } = await clients['ioredis 5'](server);
+  const holdfast = new Holdfast(client, { waitMs: 120_000, ttlMs: 120_000, commandTimeoutMs: 120_000 });
+  onTestFinished(async () => {
+    vi.useRealTimers();
+    await holdfast.close();
+    await end();
+    await server[Symbol.asyncDispose]();
+  });
+  // Flow control learns the distance from these.
+  for (let i = 0; i < 100; i++) await holdfast.lock('warm').use(() => {});
+  return holdfast;
+}
+
+test('a burst on a near server starts no more than one group of 2,000 jobs in a turn of the event loop', async () => {
+  const holdfast = await patientInstance();
+  let [inTurn, most] = [0, 0];
+  const job = () => {
+    if (inTurn === 0) setImmediate(() => (inTurn = 0));
+    most = Math.max(most, ++inTurn);
+  };
+  await Promise.all(Array.from({ length: 20_000 }, (_, i) => holdfast.lock(`order:${i}`).use(job)));
+  // The first 500 calls are sent before the gate closes, and the first group follows them at once.
+  expect(most).toBeLessThan(2_600);
+});
+
+test('a burst of several groups finishes under fake timers', async () => {
+  const holdfast = await patientInstance();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate'] });
+  const calls = Array.from({ length: 3_000 }, (_, i) => holdfast.lock(`order:${i}`).use(() => 'done'));
+  expect(new Set(await Promise.all(calls))).toEqual(new Set(['done']));
+});
