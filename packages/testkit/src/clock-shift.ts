@@ -27,7 +27,7 @@ export function canShiftClock(): boolean {
 /** Compiles the library into `folder`. If that is not possible, the result says why. */
 export async function makeClockShift(folder: string): Promise<MaybeClockShift> {
   if (process.platform !== 'linux')
-    return { unavailable: `clock shift unavailable: not on ${process.platform}` };
+    return { unavailable: `clock shift unavailable: it needs Linux, not ${process.platform}` };
   const compiler = onPath('cc');
   if (!compiler) return { unavailable: 'clock shift unavailable: no C compiler (cc) on PATH' };
   const library = join(folder, 'clock-shift.so');
