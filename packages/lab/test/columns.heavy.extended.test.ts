@@ -38,7 +38,11 @@ for (const { id, scenarios, scripts = [] } of steps) {
     expectOwnColumns(scenarioReport(await explore(scenario, lab.own, { maxOrders: 1_500, seed: 1 })));
   });
 
-  test.for(scripts)(`step ${id}, $name`, async (script) => expectOwnColumns(await scriptReport(script)));
+  test.for(scripts)(`step ${id}, $name`, async (script, { skip }) => {
+    const report = await scriptReport(script);
+    if (report.skipped !== undefined) skip(report.skipped);
+    expectOwnColumns(report);
+  });
 }
 
 test('the callers of all() take turns in every run', { repeats: 19 }, async () => {

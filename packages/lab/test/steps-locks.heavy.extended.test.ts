@@ -167,7 +167,9 @@ describe('scripts', () => {
     return play(script);
   };
 
-  test.for(failOver.scripts ?? [])('step 9, $name: $expects', async (script) => {
+  test.for(failOver.scripts ?? [])('step 9, $name: $expects', async (script, { skip }) => {
+    const unavailable = await script.whyUnavailable?.();
+    if (unavailable !== undefined) skip(unavailable);
     const { why, lines } = await play(script);
     expect(why === undefined ? 'no bug' : 'bug', why).toBe(script.expects);
     expect(lines.map(({ who }) => who)).toEqual(expect.arrayContaining([...script.actors]));

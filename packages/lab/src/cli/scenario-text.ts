@@ -12,17 +12,24 @@ export function stepHeading({ id, name, about }: Omit<StepReport, 'scenarios'>):
 
 export function scenarioText(scenario: ScenarioReport): string {
   const { name, about, shown } = scenario;
-  const verdict = TONES[toneOf(scenario)](verdictOf(scenario));
   const text = [
     paint('bold', name),
     ...wrap(about, screenWidth() - 2).map(dim),
-    `${countsOf(scenario)}: ${verdict}`,
+    ...resultLines(scenario),
     ...(shown ? ['', ...shownText(scenario, shown)] : []),
   ];
   return `${text.map((line) => `  ${line}`.trimEnd()).join('\n')}\n\n`;
 }
 
 const TONES = { good, bad, dim, found: (text: string) => paint('yellow', text) };
+
+function resultLines(scenario: ScenarioReport): string[] {
+  const [counts, verdict] = [countsOf(scenario), verdictOf(scenario)];
+  const tone = TONES[toneOf(scenario)];
+  if (scenario.skipped === undefined) return [`${counts}: ${tone(verdict)}`];
+  // The reason can be the output of a compiler, which has several long lines.
+  return wrap(`${counts}: ${verdict}`.replace(/\s+/g, ' '), screenWidth() - 2).map(tone);
+}
 
 function shownText(scenario: ScenarioReport, shown: Trace): string[] {
   const rows = rowsOf(scenario, shown);

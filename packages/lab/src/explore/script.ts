@@ -13,6 +13,8 @@ export interface Script {
   /** The names of the actors. The lines of all other names are events. */
   readonly actors: readonly string[];
   readonly run: () => Promise<ScriptResult>;
+  /** Says why this machine cannot run it, in which case it is skipped; `undefined` = it can. */
+  readonly whyUnavailable?: () => Promise<string | undefined>;
   readonly expects: 'bug' | 'no bug';
 }
 

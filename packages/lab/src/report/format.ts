@@ -30,8 +30,13 @@ export function totalOf(all: readonly ScenarioReport[]): string {
 
 /** For example "; 2 scenarios not run on this server", to follow the total. Empty if all have run. */
 export function notRunOf(all: readonly ScenarioReport[]): string {
-  const count = all.filter(({ skipped }) => skipped !== undefined).length;
-  return count === 0 ? '' : `; ${plural(count, 'scenario')} not run on this server`;
+  const notRun = all.filter(({ skipped }) => skipped !== undefined);
+  const scripts = notRun.filter(({ scripted }) => scripted).length;
+  const scenarios = notRun.length - scripts;
+  return [
+    scenarios > 0 ? `; ${plural(scenarios, 'scenario')} not run on this server` : '',
+    scripts > 0 ? `; ${plural(scripts, 'script')} not run on this machine` : '',
+  ].join('');
 }
 
 function estimate(orders: number, share: number): string {

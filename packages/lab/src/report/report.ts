@@ -81,6 +81,7 @@ interface Skipped {
 interface Script extends Pick<Scenario, 'name' | 'about' | 'expects'> {
   readonly actors: readonly string[];
   readonly run: () => Promise<Trace>;
+  readonly whyUnavailable?: () => Promise<string | undefined>;
 }
 
 /** A step that may also have runs that follow a script. */
@@ -88,20 +89,21 @@ export interface LabStep extends Step {
   readonly scripts?: readonly Script[];
 }
 
-/** Runs a script, and reports its trace. */
-export async function scriptReport({
-  name,
-  about,
-  expects,
-  run,
-  ...script
-}: Script): Promise<ScenarioReport> {
-  const startedAt = performance.now();
-  const shown = await run();
-  const bad = shown.why === undefined ? 0 : 1;
+/** Runs a script if this machine can, and reports its trace. */
+export async function scriptReport(script: Script): Promise<ScenarioReport> {
+  const { name, about, expects } = script;
   const actors = script.actors.map((actor) => ({ name: actor, clockAheadMs: 0 }));
+  const described = { name, about, expects, actors, limit: 1, scripted: true };
+  const skipped = await script.whyUnavailable?.();
+  if (skipped !== undefined) {
+    const nothing = { orders: 0, bad: 0, complete: false, share: 0, tookMs: 0 };
+    return { ...described, asExpected: true, skipped, ...nothing };
+  }
+  const startedAt = performance.now();
+  const shown = await script.run();
+  const bad = shown.why === undefined ? 0 : 1;
   return {
-    ...{ name, about, expects, actors, limit: 1, scripted: true },
+    ...described,
     asExpected: bad > 0 === (expects === 'bug'),
     ...{ orders: 1, bad, complete: true, share: 1, tookMs: performance.now() - startedAt },
     shown,

@@ -1,9 +1,10 @@
 /**
- * Step 9: faults that no interleaving of commands on one server can show, because the server itself fails or
- * a client stalls. It uses real servers, a real connection and real processes. Quorum locks appear twice:
- * hand-written, and as Holdfast's quorum.
+ * Step 9: faults that no interleaving of commands on one server can show, because the server itself fails, its
+ * clock jumps, or a client stalls. It uses real servers, a real connection and real processes. Quorum locks
+ * appear twice: hand-written, and as Holdfast's quorum.
  */
 import type { Step } from '../explore/step.ts';
+import { majorityClockJumps, quorumClockJumps } from './fail-over/clock-jump.ts';
 import { majorityFailOver, majorityForgets } from './fail-over/majority.ts';
 import { handMadeFailOver, holdfastFailOver } from './fail-over/one-primary.ts';
 import { pausedClient } from './fail-over/paused-client.ts';
@@ -13,7 +14,7 @@ export const failOver: Step = {
   id: '9',
   name: 'fail-over',
   about:
-    'Replication is asynchronous, so a failover can lose a lock and admit a second holder. A quorum, as in the Redlock algorithm, helps as long as no server loses its data. Five servers survive two failures where three survive one, but they cost five independent machines with persistence, and five connections in each client. Every acquire, renewal and release goes to all five, which is five times the commands of one server, and waits for the third reply. A paused client can always write late; only the resource can reject that write, using a fencing token. Martin Kleppmann’s critique, “How to do distributed locking”, objects that Redlock has no such token and depends on timing. Redlock’s author, Salvatore Sanfilippo, replies in “Is Redlock safe?” that the lock’s random value allows a compare-and-set, and that operators can prevent clock jumps.',
+    'Replication is asynchronous, so a failover can lose a lock and admit a second holder. A quorum, as in the Redlock algorithm, helps as long as no server loses its data, and no server’s clock jumps forward. Five servers survive two failures where three survive one, but they cost five independent machines with persistence, and five connections in each client. Every acquire, renewal and release goes to all five, which is five times the commands of one server, and waits for the third reply. A paused client can always write late; only the resource can reject that write, using a fencing token. Martin Kleppmann’s critique, “How to do distributed locking”, objects that Redlock has no such token, and that it fails if a server’s clock jumps, which the last two scripts show. Redlock’s author, Salvatore Sanfilippo, replies in “Is Redlock safe?” that the lock’s random value allows a compare-and-set, and that operators can prevent clock jumps.',
   scenarios: [],
   scripts: [
     {
@@ -94,6 +95,20 @@ export const failOver: Step = {
       name: 'Holdfast over five servers, one loses its data',
       about:
         'A holds a lease on three of five servers and cannot reach the others; one of the three restarts without its data; B tries all five. Both hold a lease, but B has the higher token.',
+      expects: 'bug',
+    },
+    {
+      ...majorityClockJumps,
+      name: 'a hand-written quorum of three, one clock jumps forward',
+      about:
+        "A has the lock on two of three servers; the third was down. Then the clock of one of the two jumps forward, as when NTP or an operator sets it. Redis expires keys by that clock, so A's key expires early there, and B gets a majority. This lock has no fencing token that would tell a resource which holder came later.",
+      expects: 'bug',
+    },
+    {
+      ...quorumClockJumps,
+      name: 'Holdfast over three servers, one clock jumps forward',
+      about:
+        "Holdfast cannot prevent this either: after the same jump, A and B both hold a lease. But B has the higher fencing token, so a resource that checks tokens refuses A's writes once B has written. Until then, it still accepts them. To prevent the jump itself, configure NTP to adjust the servers' clocks gradually (slew), and never to step them.",
       expects: 'bug',
     },
   ],

@@ -9,15 +9,15 @@ import { cutPair, holders, place } from './cut-replica.ts';
 
 const LOCK = 'lock';
 
-function quorumOf(places: NamedServer[]): Quorum {
+export function quorumOf(places: NamedServer[]): Quorum {
   return { places, recorder: new Recorder(() => holders(places, LOCK)) };
 }
 
-async function take(quorum: Quorum, who: string): Promise<void> {
+export async function take(quorum: Quorum, who: string): Promise<void> {
   if (await acquireOnMajority(quorum, who, LOCK)) quorum.recorder.enter(who);
 }
 
-async function verdict({ recorder }: Quorum): Promise<ScriptResult> {
+export async function verdict({ recorder }: Quorum): Promise<ScriptResult> {
   await recorder.say('A', 'is still working');
   const inside = recorder.lines.at(-1)?.inside ?? [];
   const why = inside.length > 1 ? `${inside.join(' and ')} each have a majority` : undefined;

@@ -28,7 +28,7 @@ export const pausedClient = (fenced: boolean): Pick<Script, 'actors' | 'run'> =>
 
 async function play(register: Register): Promise<ScriptResult> {
   await using server = await startServer();
-  const recorder = new Recorder(async () => shown(register));
+  const recorder = new Recorder(async () => register.shown());
   await using worker = startWorker(PAUSED_HOLDER, { args: [String(server.port), LOCK, String(TTL_MS)] });
   const told = (is: WorkerMessage['is']) => worker.waitFor<WorkerMessage>((message) => message.is === is);
 
@@ -75,11 +75,6 @@ async function takeOver(port: number, register: Register, recorder: Recorder): P
 }
 
 const tokenOf = (token: number) => `lease with fencing token ${token}`;
-
-const shown = ({ value, highestToken }: Register): Record<string, string> => ({
-  ...(value !== '' && { resource: `"${value}"` }),
-  ...(highestToken > 0 && { 'highest token seen': String(highestToken) }),
-});
 
 function overwritten({ value }: Register): string | undefined {
   return value === 'from B' ? undefined : "A overwrote B's write after its own lease had expired";

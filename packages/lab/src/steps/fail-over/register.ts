@@ -18,4 +18,12 @@ export class Register {
     this.value = value;
     return 'accepted';
   }
+
+  /** Its state, as the output shows it. */
+  shown(): Record<string, string> {
+    return {
+      ...(this.value !== '' && { resource: `"${this.value}"` }),
+      ...(this.highestToken > 0 && { 'highest token seen': String(this.highestToken) }),
+    };
+  }
 }
