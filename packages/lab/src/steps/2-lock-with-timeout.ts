@@ -46,8 +46,8 @@ export const withTimeout: Step = {
       expects: 'no bug',
     },
     {
-      name: 'one at a time, without expiry',
-      about: 'A and B both want the last ticket, and no lease expires.',
+      name: 'one at a time, if no lease runs out',
+      about: 'A and B both want the last ticket. The lock has an expiry, but each holder finishes before it.',
       setup: [['SET', 'stock', 1]],
       shows: ['lock', 'stock'],
       actors: { A: buyUnder(lock, 1), B: buyUnder(lock, 1) },

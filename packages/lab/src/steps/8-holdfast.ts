@@ -119,7 +119,7 @@ export const holdfastStep: Step = {
   id: '8',
   name: 'Holdfast',
   about:
-    'Holdfast itself, under every interleaving of its commands and messages. Each operation is one atomic script, and a release hands the lock to the next waiter.',
+    'Holdfast itself, under every interleaving of its commands and messages. Each operation is one atomic script, and a release hands the lock to the next waiter. If you do not use Holdfast, and your Redis client has its own lock, that is also better than a hand-written one. But check that it expires: the lock of redis-py has no timeout unless you pass one, so a crashed holder keeps it forever, as in step 1.',
   scenarios: [
     {
       ...common,
