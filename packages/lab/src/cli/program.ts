@@ -1,7 +1,7 @@
 /** Defines the commands and their options. */
 import type { Cleanup } from '@holdfast/example-common';
 import { Command, CommanderError } from 'commander';
-import { DEFAULT_SECONDS } from '../market/market.ts';
+import { DEFAULT_SECONDS, MAX_ROUND_TRIP_MS } from '../market/market.ts';
 import type { Lab } from './lab.ts';
 import { listTable } from './list.ts';
 import { marketCommand } from './market.ts';
@@ -25,6 +25,10 @@ Set NO_COLOR to disable colours.`;
 
 const CODES = `
 Exit codes: 0 as expected, 1 unexpected result or no server, 2 usage error.`;
+
+const MARKET_CODES = `
+Exit codes: 0 measured, even if a claim of the book does not hold, 1 failed
+measurement or no server, 2 usage error.`;
 
 const ABOUT = `Shows step by step how hand-written Redis locks fail, by running every
 interleaving of their commands on a real server. The broken locks are for
@@ -102,11 +106,11 @@ function programOf(lab: Lab, cleanup: Cleanup, ended: (code: number) => void): C
     .option('--seconds <n>', 'duration per strategy and load', seconds, DEFAULT_SECONDS)
     .option(
       '--round-trip <ms>',
-      'round trip of the network over which the heaviest load runs again; 0 for loopback only',
+      `approximate round trip of the network over which the heaviest load runs again, up to ${MAX_ROUND_TRIP_MS}; 0 for loopback only`,
       roundTrip,
       ROUND_TRIP_MS,
     )
-    .addHelpText('after', OWN_SERVER + CODES)
+    .addHelpText('after', OWN_SERVER + MARKET_CODES)
     .action(async (options: MarketOptions) => ended(await marketCommand(lab, options, cleanup)));
   return program;
 }

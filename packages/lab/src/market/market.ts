@@ -4,7 +4,8 @@
  *
  * The sellers share one process and the buyers another, and each trader has its own connection and Holdfast
  * instance. Every technique gets new processes, which warm up for up to 5 s. They then run two lighter loads,
- * and five sellers with five buyers twice: on loopback, and through a proxy that simulates a network.
+ * and five sellers with five buyers twice: on loopback, and through a proxy that simulates a network. The
+ * techniques run one after another, so a close result can change with the machine's speed.
  *
  * In JSON, `cells` and `failures` hold the rows on loopback, and `network.cells` and `network.failures` those
  * over the network, each with its `roundTripMs`. `expectations` covers only loopback: three of the book's
