@@ -56,6 +56,8 @@ async function withHoldfast(): Promise<ScriptResult> {
   await members.write('A');
   await members.write('B');
   await members.write('A');
+  // Otherwise the release of A's lease at the end would wait for node 3 until it times out.
+  await link.refuse(false);
   return members.verdict();
 }
 
