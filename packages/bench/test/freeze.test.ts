@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { headliners } from '../src/libraries/index.ts';
 import { rowOf, type Table } from '../src/part.ts';
 import { secondsToRecover } from '../src/parts/freeze/timeline.ts';
-import { freezeBlock } from '../src/report/freeze.ts';
+import { freezeBlock, restartBlock } from '../src/report/freeze.ts';
 import { freezePlot } from '../src/report/freeze-plot.ts';
 
 const NEVER = Number.NaN;
@@ -31,6 +31,13 @@ test.each([
   { seconds: [NEVER, 2, 1, 9], verdict: '**redis-semaphore and redlock 5 recovered sooner' },
 ])('the page says who recovered sooner than Holdfast: $seconds', ({ seconds, verdict }) => {
   expect(freezeBlock([tableOf(seconds)])).toContain(verdict);
+});
+
+test('the restart has a block of its own, without a plot', () => {
+  const freeze = tableOf([1, 1, 1, 1]);
+  const block = restartBlock([freeze, { ...tableOf([1, 2, 3, 4]), id: 'restart' }]);
+  expect(block).toMatch(/^\|library\|.*\*\*redis-semaphore recovered sooner/s);
+  expect(restartBlock([freeze])).toBe('');
 });
 
 test('the plot has one panel for each library', { tags: ['nightly'], timeout: 300_000 }, async () => {

@@ -2,6 +2,7 @@ import type { Part } from '../part.ts';
 import { busySemaphore } from './busy-semaphore/busy-semaphore.ts';
 import { dropIns } from './drop-ins.ts';
 import { freeze } from './freeze/freeze.ts';
+import { restart } from './freeze/restart.ts';
 import { growth } from './growth.ts';
 import { market } from './market/market.ts';
 import { flood, overload } from './overload/overload.ts';
@@ -27,6 +28,7 @@ export const defaultParts: readonly Part[] = [
 export const parts: readonly Part[] = [
   ...defaultParts,
   freeze,
+  restart,
   flood,
   otherClients,
   tightLoop,

@@ -1,4 +1,4 @@
-/** The page's block on a freeze: the plot, the table, and which libraries recovered sooner than Holdfast. */
+/** The page's blocks on a freeze and a restart: the figures, and which libraries recovered sooner than Holdfast. */
 import type { Row, Table } from '../part.ts';
 import { figureTable, remarksOf } from './markdown.ts';
 
@@ -18,11 +18,20 @@ function verdictOn(rows: readonly Row[]): string {
   return `**${sooner.map(({ label }) => label).join(' and ')} recovered sooner than Holdfast.**`;
 }
 
+function figuresOf({ rows, columns }: Table): string {
+  return [figureTable(rows, columns), remarksOf(rows), verdictOn(rows)].filter(Boolean).join('\n\n');
+}
+
 /** Empty if the part has not been saved. */
 export function freezeBlock(tables: readonly Table[]): string {
   const table = freezeTable(tables);
   if (table === undefined) return '';
-  const { title, rows, columns } = table;
-  const plot = `![${title}: the calls that each library finishes over time](${PLOT_FILE})`;
-  return [plot, figureTable(rows, columns), remarksOf(rows), verdictOn(rows)].filter(Boolean).join('\n\n');
+  const plot = `![${table.title}: the calls that each library finishes over time](${PLOT_FILE})`;
+  return `${plot}\n\n${figuresOf(table)}`;
+}
+
+/** Empty if the part has not been saved. */
+export function restartBlock(tables: readonly Table[]): string {
+  const table = tables.find(({ id }) => id === 'restart');
+  return table === undefined ? '' : figuresOf(table);
 }

@@ -5,7 +5,7 @@
 import type { Table } from '../part.ts';
 import type { Result } from '../run.ts';
 import { figureText } from './figures.ts';
-import { freezeBlock } from './freeze.ts';
+import { freezeBlock, restartBlock } from './freeze.ts';
 import { headlineOf, noiseText } from './headline.ts';
 import { atCommit, labelOf, markdownTable } from './markdown.ts';
 
@@ -15,6 +15,7 @@ const tablesOf = (results: readonly Result[]): Table[] =>
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
   headline,
   freeze: (results) => freezeBlock(tablesOf(results)),
+  restart: (results) => restartBlock(tablesOf(results)),
   quorum,
   machine,
 };
@@ -59,6 +60,7 @@ const TOPICS: Readonly<Record<string, string>> = {
   'free-semaphore': 'the free semaphore',
   'busy-semaphore': 'the busy semaphores',
   freeze: 'the freeze',
+  restart: 'the restart',
   flood: 'the flood',
   'three-nodes': 'the quorum',
   market: 'the marketplace',

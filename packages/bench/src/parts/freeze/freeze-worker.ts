@@ -1,14 +1,14 @@
 /** Takes free locks with one library at a fixed rate, whether or not the earlier calls have finished. */
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { recordUnhandled } from '../../bounded.ts';
 import { nowMs, sleepUntil } from '../../clock.ts';
-import { openUse } from '../../libraries/open.ts';
+import { type OpenOptions, openUse } from '../../libraries/open.ts';
 import { assignment, serve } from '../../serve.ts';
 import { PROMPT_MS, type Second } from './timeline.ts';
 
-export interface Assignment {
+export interface Assignment extends OpenOptions {
   readonly port: number;
-  readonly contender: string;
 }
 
 export interface Job {
@@ -24,16 +24,20 @@ export interface Reply {
   readonly failed: number;
   /** The peak resident set size. */
   readonly peakMb: number;
+  /** The longest time between two turns of the event loop. */
+  readonly longestBlockMs: number;
 }
 
-const { port, contender } = assignment<Assignment>();
-const use = await openUse(port, { contender });
+const { port, ...options } = assignment<Assignment>();
+const use = await openUse(port, options);
 let serial = 0;
 recordUnhandled();
 
 serve(async ({ from, seconds, perSecond, workMs }: Job): Promise<Reply> => {
   const timeline = Array.from({ length: seconds }, (): Second => ({ arrived: 0, prompt: 0, finished: 0 }));
   let failed = 0;
+  const delays = monitorEventLoopDelay();
+  delays.enable();
   const count = (what: keyof Second, atMs: number): void => {
     const second = timeline[Math.floor(atMs / 1_000)];
     if (second !== undefined) second[what]++;
@@ -53,5 +57,7 @@ serve(async ({ from, seconds, perSecond, workMs }: Job): Promise<Reply> => {
     for (; i < calls && dueMsOf(i) <= elapsedMs; i++) call(dueMsOf(i)).catch(() => failed++);
   }
   await sleepUntil(from + seconds * 1_000 + PROMPT_MS);
-  return { timeline, failed, peakMb: (process.resourceUsage().maxRSS * 1_024) / 1e6 };
+  delays.disable();
+  const peakMb = (process.resourceUsage().maxRSS * 1_024) / 1e6;
+  return { timeline, failed, peakMb, longestBlockMs: delays.max / 1e6 };
 });
