@@ -18,6 +18,14 @@ test('accepts nine tenths of the offered work, whatever failed during the recove
   expect(recovery(evidenceFrom([FAULT, orders(31_000, 0), orders(33_000, 90)]))).toEqual([]);
 });
 
+test('counts earlier orders if less time is allowed', () => {
+  const evidence = evidenceFrom([FAULT, orders(23_000, 0), orders(33_000, 100)]);
+  expect(recovery(evidence)).toEqual([]);
+  expect(recovery(evidence, 10_000)).toEqual([
+    { check: 'C17', text: '10 s after the fault, 0 of 100 orders finished' },
+  ]);
+});
+
 test.each([
   { what: 'less than nine tenths', history: [orders(33_000, 89)] },
   { what: 'writes that the resource refused', history: [orders(33_000, 100, { accepted: false })] },

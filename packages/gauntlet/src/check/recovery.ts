@@ -7,7 +7,7 @@ import type { Evidence } from './evidence.ts';
 import type { Interval } from './intervals.ts';
 import type { Violation } from './violation.ts';
 
-/** How long after the end of a fault the work has to be back to normal. */
+/** How long after the end of a fault the work has to be back to normal, unless a scenario allows less. */
 export const RECOVERY_MS = 20_000;
 /** For how long the orders are counted after that. */
 export const OBSERVED_MS = 10_000;
@@ -25,8 +25,8 @@ export function workIn({ orders, writes }: Evidence, { from, to }: Interval): Wo
   return { offered: offered.length, finished: offered.filter(({ id }) => written.has(id)).length };
 }
 
-export const workAfter = (evidence: Evidence, fault: Interval): Work =>
-  workIn(evidence, { from: fault.to + RECOVERY_MS, to: fault.to + RECOVERY_MS + OBSERVED_MS });
+export const workAfter = (evidence: Evidence, fault: Interval, recoveryMs: number): Work =>
+  workIn(evidence, { from: fault.to + recoveryMs, to: fault.to + recoveryMs + OBSERVED_MS });
 
 export const isNormal = ({ offered, finished }: Work): boolean =>
   offered > 0 && finished >= MIN_SHARE * offered;
@@ -34,9 +34,9 @@ export const isNormal = ({ offered, finished }: Work): boolean =>
 export const formatWork = ({ offered, finished }: Work): string =>
   `${finished} of ${offered} orders finished`;
 
-export function recovery(evidence: Evidence): Violation[] {
+export function recovery(evidence: Evidence, recoveryMs = RECOVERY_MS): Violation[] {
   return evidence.injections
-    .map((fault) => workAfter(evidence, fault))
+    .map((fault) => workAfter(evidence, fault, recoveryMs))
     .filter((work) => !isNormal(work))
-    .map((work) => ({ check: 'C17', text: `${RECOVERY_MS / 1_000} s after the fault, ${formatWork(work)}` }));
+    .map((work) => ({ check: 'C17', text: `${recoveryMs / 1_000} s after the fault, ${formatWork(work)}` }));
 }

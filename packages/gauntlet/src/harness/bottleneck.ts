@@ -53,6 +53,14 @@ export class Bottleneck implements Disposable {
     return sleep(forMs);
   }
 
+  /** Serves every command at once for this long. */
+  async liftLimit(forMs: number): Promise<void> {
+    const { unitsPerSecond } = this;
+    this.unitsPerSecond = Number.POSITIVE_INFINITY;
+    await sleep(forMs);
+    this.unitsPerSecond = unitsPerSecond;
+  }
+
   private async serve(client: Socket): Promise<void> {
     const server = connect({ port: this.targetPort, host: HOST, noDelay: true });
     for (const socket of [client, server]) socket.on('error', () => client.destroy());

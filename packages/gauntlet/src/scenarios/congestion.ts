@@ -1,17 +1,9 @@
 /**
- * An outage meets a steady load of 60 % of a server's capacity, and the work has to recover (C17). The control
- * is version 1.9.0, whose retries and undos keep the server saturated after the outage has ended.
+ * An outage meets a steady load of 60 % of a server's capacity, and the work has to recover (C17). The
+ * controls are earlier versions, whose retries and undos keep the server saturated after the outage has ended.
  */
 import { rmSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  RELEASES,
-  type RedisProcess,
-  releaseOf,
-  startReplica,
-  startServer,
-  whyMissing,
-} from '@holdfast/testkit';
+import { RELEASES, releaseOf, startReplica, startServer, whyMissing } from '@holdfast/testkit';
 import { Holdfast } from 'holdfast';
 import type { ReleasedBuild } from '../builds.ts';
 import type { Evidence } from '../check/evidence.ts';
@@ -26,25 +18,20 @@ import {
   workIn,
 } from '../check/recovery.ts';
 import type { Fault } from '../faults/fault.ts';
+import { failover, lostConnection, type Outage, restart, type Service, stall } from '../faults/outages.ts';
 import { Bottleneck } from '../harness/bottleneck.ts';
 import { type Testbed, topologyAt } from '../harness/testbed.ts';
 import { type Result, runTrial, type TrialPlan } from '../harness/trial.ts';
+import type { ClientKind } from '../topology.ts';
 import { connectTo } from '../worker/connect.ts';
 import { type Outcome, outcomeOf, type Scenario } from './scenario.ts';
 
-/** In orders per second. It is low, so that the bottleneck sets the pace even on a busy machine. */
-const CAPACITY = 100;
 const LOAD = 0.6;
-const CLIENTS = ['ioredis 6', 'node-redis 6'] as const;
 /** Longer than `waitMs`, so that callers give up during the outage. */
 const OUTAGE_MS = [12_000, 15_000] as const;
-const CONTROL = '1.9.0';
 
 /** The timeouts are the library's defaults. */
 const PLAN = {
-  subject: { kind: 'orders', perSecond: (LOAD * CAPACITY) / CLIENTS.length },
-  workers: CLIENTS.length,
-  clients: CLIENTS,
   callers: 1,
   names: [],
   ttlMs: 10_000,
@@ -52,56 +39,57 @@ const PLAN = {
   holdMs: 20,
   warmUpMs: 5_000,
   durationMs: 1_000,
-  allowedErrors: ['ConnectionError', 'AcquireTimeoutError', 'LeaseLostError'],
-  checks: recovery,
-} satisfies TrialPlan;
+} satisfies Partial<TrialPlan>;
 
-interface Service {
-  readonly bottleneck: Bottleneck;
-  readonly primary: RedisProcess;
-  readonly replica: RedisProcess;
-}
-
-interface Outage {
+interface Case {
   readonly what: string;
-  inject(service: Service, forMs: number): Promise<void>;
+  readonly outage: Outage;
+  /** One worker for each. They share the load. */
+  readonly clients: readonly ClientKind[];
+  /** In orders per second. It is low, so that the bottleneck sets the pace even on a busy machine. */
+  readonly capacity: number;
+  readonly recoveryMs: number;
+  readonly allowedErrors: readonly string[];
+  /** Whether the earlier version has to collapse. */
+  readonly hasControl: boolean;
 }
 
-const STALL: Outage = { what: 'a stall', inject: ({ bottleneck }, forMs) => bottleneck.stall(forMs) };
+const SILENCE = {
+  clients: ['ioredis 6', 'node-redis 6'],
+  capacity: 100,
+  recoveryMs: RECOVERY_MS,
+  allowedErrors: ['ConnectionError', 'AcquireTimeoutError', 'LeaseLostError'],
+  hasControl: true,
+} as const;
 
-const LOST_CONNECTION: Outage = {
-  what: 'a lost connection',
-  async inject({ bottleneck }, forMs) {
-    bottleneck.close();
-    await sleep(forMs);
-    await bottleneck.open();
-  },
-};
+const SILENCES: readonly Case[] = [
+  { ...SILENCE, what: 'a stall', outage: stall },
+  { ...SILENCE, what: 'a lost connection', outage: lostConnection },
+  { ...SILENCE, what: 'a failover', outage: failover },
+];
 
-/** As in a hosted service: the primary falls silent, and later its address leads to the promoted replica. */
-const FAILOVER: Outage = {
-  what: 'a failover',
-  async inject({ bottleneck, primary, replica }, forMs) {
-    primary.stop();
-    await sleep(forMs);
-    await replica.command('REPLICAOF', 'NO', 'ONE');
-    bottleneck.close();
-    await primary.kill9();
-    bottleneck.targetPort = replica.port;
-    await bottleneck.open();
-  },
-};
+const RESTART = {
+  outage: restart,
+  // Flow control begins after 500 refused calls in one process, which has to be early in the outage.
+  capacity: 200,
+  recoveryMs: 10_000,
+  allowedErrors: [...SILENCE.allowedErrors, 'ServerRefusedError'],
+} as const;
 
-const OUTAGES = [STALL, LOST_CONNECTION, FAILOVER];
+/** ioredis has no control. It queues commands while the server loads, and 1.10.0 recovers from that silence. */
+const RESTARTS: readonly Case[] = [
+  { ...RESTART, what: 'a restart with ioredis', clients: ['ioredis 6'], hasControl: false },
+  { ...RESTART, what: 'a restart with node-redis', clients: ['node-redis 6'], hasControl: true },
+];
 
-function faultOf({ what, inject }: Outage, service: Service): Fault {
+function faultOf({ what, outage, recoveryMs }: Case, service: Service): Fault {
   return {
     what,
-    graceMs: () => RECOVERY_MS,
+    graceMs: () => recoveryMs,
     // The load continues until the last order that counts has been served or has given up.
-    quietMs: RECOVERY_MS + OBSERVED_MS + PLAN.waitMs,
+    quietMs: recoveryMs + OBSERVED_MS + PLAN.waitMs,
     async inject(_, random) {
-      await inject(service, random.between(...OUTAGE_MS));
+      await outage(service, random.between(...OUTAGE_MS));
       return {};
     },
   };
@@ -125,11 +113,12 @@ async function unitsPerOrder(bottleneck: Bottleneck): Promise<number> {
   }
 }
 
-async function run(outage: Outage, seed: number, library?: ReleasedBuild): Promise<Outcome> {
+async function run(one: Case, seed: number, library?: ReleasedBuild): Promise<Outcome> {
+  const { clients, capacity, recoveryMs, allowedErrors } = one;
   await using primary = await startServer();
   await using replica = await startReplica(primary);
   using bottleneck = await Bottleneck.start(primary.port);
-  bottleneck.unitsPerSecond = CAPACITY * (await unitsPerOrder(bottleneck));
+  bottleneck.unitsPerSecond = capacity * (await unitsPerOrder(bottleneck));
   const topology = topologyAt([bottleneck]);
   const testbed: Testbed = {
     servers: [primary, replica],
@@ -140,28 +129,33 @@ async function run(outage: Outage, seed: number, library?: ReleasedBuild): Promi
   };
   const plan: TrialPlan = {
     ...PLAN,
-    customFaults: { outage: faultOf(outage, { bottleneck, primary, replica }) },
+    subject: { kind: 'orders', perSecond: (LOAD * capacity) / clients.length },
+    workers: clients.length,
+    clients,
+    allowedErrors,
+    checks: (evidence) => recovery(evidence, recoveryMs),
+    customFaults: { outage: faultOf(one, { bottleneck, primary, replica }) },
     customPlanned: { outage: 1 },
     libraryOf: () => library,
     isControl: library !== undefined,
   };
-  return outcomeAfter(outage, await runTrial(testbed, plan, seed));
+  return outcomeAfter(one, await runTrial(testbed, plan, seed));
 }
 
 /** C17 excuses no stall, since a collapse can cause them. They help to recognise a starved machine. */
-function noteOn(evidence: Evidence, outage: Interval): string {
+function noteOn(evidence: Evidence, outage: Interval, recoveryMs: number): string {
   const stallsMs = evidence.gaps.filter(({ to }) => to > outage.from).map(({ from, to }) => to - from);
-  const work = formatWork(workAfter(evidence, outage));
+  const work = formatWork(workAfter(evidence, outage, recoveryMs));
   return `afterwards, ${work}; the workers stalled for up to ${Math.max(0, ...stallsMs).toFixed(0)} ms`;
 }
 
 /** An outage counts only if the load was served during the warm-up, so that it is what causes a collapse. */
-function outcomeAfter({ what }: Outage, result: Result): Outcome {
+function outcomeAfter({ what, recoveryMs }: Case, result: Result): Outcome {
   const { evidence } = result;
   const outages = evidence.injections.filter(({ from }) =>
     isNormal(workIn(evidence, { from: 0, to: from - PLAN.warmUpMs / 2 })),
   );
-  const notes = evidence.injections.map((outage) => noteOn(evidence, outage));
+  const notes = evidence.injections.map((outage) => noteOn(evidence, outage, recoveryMs));
   return {
     ...outcomeOf({ what, result, notes }),
     hits: [{ fault: 'outage of a server that kept up', hits: outages.length, wanted: 1 }],
@@ -169,28 +163,39 @@ function outcomeAfter({ what }: Outage, result: Result): Outcome {
   };
 }
 
-async function control(outage: Outage, seed: number, module: string): Promise<Outcome> {
-  const { folder, violations, hits, ...outcome } = await run(outage, seed, { version: CONTROL, module });
+async function runControl(one: Case, seed: number, library: ReleasedBuild): Promise<Outcome> {
+  const { folder, violations, hits, ...outcome } = await run(one, seed, library);
   if (folder !== undefined) rmSync(folder, { recursive: true });
   const collapses = violations.filter(({ check }) => check === 'C17').length;
   return {
     ...outcome,
-    what: `control: ${outage.what} with version ${CONTROL}`,
+    what: `control: ${one.what}, version ${library.version}`,
     hits: [...hits, { fault: 'a collapse (C17)', hits: collapses, wanted: 1 }],
     violations: [],
   };
 }
 
+/** Runs the cases at the same time, and then their controls with this earlier version. */
+async function runAll(
+  cases: readonly Case[],
+  version: keyof typeof RELEASES,
+  seed: number,
+): Promise<Outcome[]> {
+  const outcomes = await Promise.all(cases.map((one) => run(one, seed)));
+  const missing = whyMissing(RELEASES[version]);
+  if (missing !== undefined)
+    return outcomes.map((one) => ({ ...one, notes: [...one.notes, `control NOT RUN: ${missing}`] }));
+  using old = await releaseOf(RELEASES[version]);
+  const controls = cases.filter(({ hasControl }) => hasControl);
+  const library = { version, module: old.module };
+  return [...outcomes, ...(await Promise.all(controls.map((one) => runControl(one, seed, library))))];
+}
+
 export const congestion: Scenario = {
   id: 'congestion',
-  what: "a stall, a lost connection and a failover at 60 % of a server's capacity: the work recovers",
+  what: "a stall, a lost connection, a failover and a restart at 60 % of a server's capacity: the work recovers",
   onlyFull: true,
   async run({ seed }) {
-    const outcomes = await Promise.all(OUTAGES.map((outage) => run(outage, seed)));
-    const missing = whyMissing(RELEASES[CONTROL]);
-    if (missing !== undefined)
-      return outcomes.map((one) => ({ ...one, notes: [...one.notes, `control NOT RUN: ${missing}`] }));
-    using old = await releaseOf(RELEASES[CONTROL]);
-    return [...outcomes, ...(await Promise.all(OUTAGES.map((outage) => control(outage, seed, old.module))))];
+    return [...(await runAll(SILENCES, '1.9.0', seed)), ...(await runAll(RESTARTS, '1.10.0', seed))];
   },
 };
