@@ -72,12 +72,22 @@ describe('after a blocked event loop', () => {
       return error instanceof LeaseLostError;
     }
   };
+  const BINDING: ProxyHandler<AbortSignal> = {
+    get(target, key, receiver) {
+      const value: unknown = Reflect.get(target, key, receiver);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  };
   const checks: Record<string, (lease: Lease, signal: AbortSignal) => boolean | Promise<boolean>> = {
     isHeld: (lease) => !lease.isHeld,
     lost: (lease) => lease.lost?.reason === 'expired',
     'signal.aborted': (_, signal) => signal.aborted,
     'signal.reason': (lease) => lease.signal.reason instanceof LeaseLostError,
     'signal.throwIfAborted()': (_, signal) => throws(() => signal.throwIfAborted()),
+    'aborted of a Proxy': (_, signal) => new Proxy(signal, {}).aborted,
+    'throwIfAborted() of a Proxy': (_, signal) => throws(() => new Proxy(signal, {}).throwIfAborted()),
+    'aborted of a Proxy that binds methods': (_, signal) => new Proxy(signal, BINDING).aborted,
+    'aborted of an object that inherits from the signal': (_, signal) => Object.create(signal).aborted,
     'renew()': async (lease) => (await lease.renew()) === 'lost',
     'detach()': (lease) => throws(() => lease.detach()),
   };
