@@ -4,6 +4,7 @@ import { dropIns } from './drop-ins.ts';
 import { freeze } from './freeze/freeze.ts';
 import { growth } from './growth.ts';
 import { market } from './market/market.ts';
+import { memory } from './memory.ts';
 import { flood, overload } from './overload/overload.ts';
 import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
@@ -32,6 +33,7 @@ export const parts: readonly Part[] = [
   tightLoop,
   singleFlight,
   growth,
+  memory,
   recovery,
   semaphore,
   quorum,
