@@ -129,7 +129,31 @@ test.each([
   for (const text of [textOf(run), fillPage('<!-- generated: headline --><!-- end -->', [run])]) {
     expect(text).toContain('busy lock: mean wait');
     expect(text.includes('too noisy')).toBe(isNoisy);
+    expect(/busy lock: mean wait.*† 100/.test(text)).toBe(isNoisy);
   }
+});
+
+test("marks each noisy figure in the quorum's table, but none that was not measured", () => {
+  const workload = (title: string, ours: Record<string, number>, control: Record<string, number>): Table => ({
+    ...table,
+    title,
+    rows: [
+      rowOf(who('holdfast', 'holdfast'), ours),
+      rowOf(who('other', 'rival'), { us: 50 }),
+      rowOf(who('holdfast-control', 'holdfast'), control),
+    ],
+  });
+  const pageOf = (...tables: Table[]) =>
+    fillPage('<!-- generated: quorum --><!-- end -->', [
+      { ...result, parts: [{ id: 'three-nodes', what: '', tookMs: 1, tables, unhandled: [] }] },
+    ]);
+  const steady = workload('steady', { us: 0 }, { us: 0 });
+  const page = pageOf(steady, workload('noisy', { us: 100, use: 80 }, { us: 120, use: 81 }));
+  expect(page.split('\n').filter((line) => line.includes('†'))).toEqual([
+    '|noisy|**the holdfast**|† 100|80.0|',
+    expect.stringContaining('too noisy'),
+  ]);
+  expect(pageOf(steady)).not.toContain('†');
 });
 
 test('the terminal output shows remarks, targets and failures', () => {

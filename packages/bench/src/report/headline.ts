@@ -1,10 +1,6 @@
 /** The figures that answer most questions, each with a control that shows whether it can be trusted. */
-import { controlId } from '../libraries/contender.ts';
-import { figureOf, type Table } from '../part.ts';
-import { figureText } from './figures.ts';
-
-/** Two entries of one library may differ by this factor. */
-const MAX_NOISE = 1.1;
+import type { Table } from '../part.ts';
+import { isNoisy, markedText } from './noise.ts';
 
 type Line = readonly [label: string, table: string, column: string, ours?: string];
 
@@ -49,19 +45,13 @@ export function headlineOf(tables: readonly Table[]): Headline {
     const table = tables.find(({ id }) => id === tableId);
     const column = table?.columns.find(({ id }) => id === columnId);
     if (table === undefined || column === undefined) continue;
+    const isMarked = isNoisy(table.rows, ours, column);
     const cells = [ours, 'redis-semaphore', 'redlock5', 'watch'].map((rowId) => {
       const row = table.rows.find(({ id }) => id === rowId);
-      return row === undefined ? '' : figureText(row, column);
+      return row === undefined ? '' : markedText(row, column, isMarked && rowId === ours);
     });
     rows.push([label, ...cells]);
-    const both = [ours, controlId(ours)].map((rowId) => figureOf(table.rows, rowId, columnId));
-    if (!(Math.max(...both) <= MAX_NOISE * Math.min(...both))) noisy.push(label);
+    if (isMarked) noisy.push(label);
   }
   return { head: ['', 'Holdfast', 'redis-semaphore', 'redlock 5', 'WATCH, no lock'], rows, noisy };
-}
-
-export function noiseText({ noisy }: Headline): string {
-  return noisy.length === 0
-    ? 'To measure the noise, Holdfast ran twice. Its two results are within a tenth of each other in every row.'
-    : `This run was too noisy. Holdfast ran twice, and its results differ by more than a tenth in: ${noisy.join('; ')}.`;
 }

@@ -4,10 +4,10 @@
  */
 import type { Table } from '../part.ts';
 import type { Result } from '../run.ts';
-import { figureText } from './figures.ts';
 import { freezeBlock } from './freeze.ts';
-import { headlineOf, noiseText } from './headline.ts';
+import { headlineOf } from './headline.ts';
 import { atCommit, labelOf, markdownTable } from './markdown.ts';
+import { isNoisy, legendOf, markedText } from './noise.ts';
 
 const tablesOf = (results: readonly Result[]): Table[] =>
   results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables));
@@ -32,7 +32,7 @@ export function fillPage(page: string, results: readonly Result[]): string {
 
 function headline(results: readonly Result[]): string {
   const figures = headlineOf(tablesOf(results));
-  return `${markdownTable(figures.head, figures.rows)}\n\n${noiseText(figures)}`;
+  return `${markdownTable(figures.head, figures.rows)}\n\n${legendOf(figures.rows)}`;
 }
 
 /** The workloads over three nodes in one table. Empty if they have not been saved. */
@@ -43,10 +43,14 @@ function quorum(results: readonly Result[]): string {
     rows.map((row, i) => [
       i === 0 ? title : '',
       labelOf(row),
-      ...columns.map((column) => figureText(row, column)),
+      ...columns.map((column) => {
+        const isOurs = row.id === 'holdfast' && row.figures[column.id] != null;
+        return markedText(row, column, isOurs && isNoisy(rows, row.id, column));
+      }),
     ]),
   );
-  return markdownTable(['workload', 'library', ...tables[0].columns.map(({ label }) => label)], rows, 2);
+  const head = ['workload', 'library', ...tables[0].columns.map(({ label }) => label)];
+  return `${markdownTable(head, rows, 2)}\n\n${legendOf(rows)}`;
 }
 
 /** Above this share of the CPU time, other programs distort the results. */

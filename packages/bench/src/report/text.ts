@@ -4,7 +4,8 @@ import Table from 'cli-table3';
 import { isMet, type Table as Measured, type Target } from '../part.ts';
 import type { PartResult, Result } from '../run.ts';
 import { figureText, targetCells, verdictOf } from './figures.ts';
-import { headlineOf, noiseText } from './headline.ts';
+import { headlineOf } from './headline.ts';
+import { legendOf } from './noise.ts';
 
 export function textOf(result: Result): string {
   const { server, node, cores } = result.machine;
@@ -13,7 +14,7 @@ export function textOf(result: Result): string {
   const summary = targets.length === 0 ? [] : [['Targets', ...targets].join('\n')];
   const headline = headlineOf(result.parts.flatMap(({ tables }) => tables));
   if (headline.rows.length > 0)
-    summary.push(`${gridText(headline.head, headline.rows)}\n${noiseText(headline)}`);
+    summary.push(`${gridText(headline.head, headline.rows)}\n${legendOf(headline.rows)}`);
   return [`${server}, Node ${node}, ${cores} cores${noise}`, ...result.parts.map(partText), ...summary].join(
     '\n\n',
   );
