@@ -5,6 +5,8 @@ import { unhandled } from './bounded.ts';
 const TIMEOUT_MS = 120_000;
 /** The default of Node 20. That of Node 24 grows with the machine's memory. */
 const NODE_OPTIONS = `--max-semi-space-size=16 ${process.env.NODE_OPTIONS ?? ''}`;
+/** In a process that waits some seconds for its turn, V8 would shrink the heap and discard optimised code. */
+const V8_FLAGS = ['--no-memory-reducer'];
 
 /** Each worker's script calls `serve`. */
 export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposable {
@@ -16,7 +18,7 @@ export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposa
   constructor(script: string, assignments: readonly Assignment[]) {
     const url = new URL(`../dist/${script}`, import.meta.url);
     this.workers = assignments.map((one) =>
-      startWorker(url, { env: { NODE_OPTIONS, ASSIGNMENT: JSON.stringify(one) } }),
+      startWorker(url, { execArgv: V8_FLAGS, env: { NODE_OPTIONS, ASSIGNMENT: JSON.stringify(one) } }),
     );
     this.ready = Promise.all(this.workers.map((worker) => worker.waitFor(() => true, TIMEOUT_MS)));
     this.ready.catch(() => {});

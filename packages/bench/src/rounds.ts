@@ -20,14 +20,18 @@ export interface Runner<T> {
 /** Hands over a resource, to be disposed of after the last round. */
 type Own = <R extends AsyncDisposable>(resource: R) => R;
 
+/** Hands over a step that resolves with its rate, to be repeated before the rounds until that is flat. */
+type WarmUpWith = (step: () => Promise<number>) => void;
+
 /**
+ * The contenders also take turns while they warm up, so that all begin the first round equally warm.
  * @param open returns the function that runs one round
  * @param warmUpRounds extra rounds at the start, whose results are discarded
  */
 export async function inRounds<T>(
   contenders: readonly Contender[],
   rounds: number,
-  open: (contender: Contender, own: Own) => Promise<() => Promise<T>>,
+  open: (contender: Contender, own: Own, warmUpWith: WarmUpWith) => Promise<() => Promise<T>>,
   warmUpRounds = 1,
 ): Promise<Runner<T>[]> {
   const runners = contenders.map((contender) => ({ contender, measured: [] as T[] }) as Runner<T>);
@@ -37,18 +41,21 @@ export async function inRounds<T>(
     resources.push(resource);
     return resource;
   };
-  for (const runner of runners)
-    await unlessFailed(runner, async () => {
-      const step = await open(runner.contender, own);
-      for (let i = 0; i < warmUpRounds; i++) await step();
-      steps.set(runner, step);
-    });
+  const warmUps: (() => Promise<number>)[] = [];
+  for (const runner of runners) {
+    // The rate of a dropped contender is 0, which is flat.
+    const warmUpWith: WarmUpWith = (step) =>
+      warmUps.push(async () => (await unlessFailed(runner, step)) ?? 0);
+    await unlessFailed(runner, async () => steps.set(runner, await open(runner.contender, own, warmUpWith)));
+  }
+  await warmUntilFlat(...warmUps);
+  const runRound = (runner: Runner<T>) => unlessFailed(runner, async () => steps.get(runner)?.());
+  for (let i = 0; i < warmUpRounds; i++) for (const runner of runners) await runRound(runner);
   for (let i = 0; i < rounds; i++)
-    for (const runner of i % 2 === 0 ? runners : runners.toReversed())
-      await unlessFailed(runner, async () => {
-        const one = await steps.get(runner)?.();
-        if (one !== undefined) runner.measured.push(one);
-      });
+    for (const runner of i % 2 === 0 ? runners : runners.toReversed()) {
+      const one = await runRound(runner);
+      if (one !== undefined) runner.measured.push(one);
+    }
   await Promise.all(resources.map((resource) => resource[Symbol.asyncDispose]()));
   return runners;
 }
@@ -56,22 +63,29 @@ export async function inRounds<T>(
 const MAX_WARM_UP_STEPS = 20;
 
 /**
- * Repeats a step until the last five are no more than 3 % faster than the five before. V8 keeps optimising
- * for tens of thousands of calls, and for longer in a larger library.
- * @param step resolves with its rate
+ * Repeats the steps in turn until each has once been flat: its last five rates were no more than 3 % above
+ * the five before. V8 keeps optimising for tens of thousands of calls, and for longer in a larger library.
+ * @param steps each resolves with its rate
  */
-export async function warmUntilFlat(step: () => Promise<number>): Promise<void> {
-  const rates: number[] = [];
-  const isFlat = () => rates.length >= 10 && median(rates.slice(-5)) <= 1.03 * median(rates.slice(-10, -5));
-  while (!isFlat() && rates.length < MAX_WARM_UP_STEPS) rates.push(await step());
+export async function warmUntilFlat(...steps: (() => Promise<number>)[]): Promise<void> {
+  const all = steps.map((step) => ({ step, rates: [] as number[], wasFlat: false }));
+  for (let i = 0; i < MAX_WARM_UP_STEPS && !all.every(({ wasFlat }) => wasFlat); i++)
+    for (const one of all) {
+      one.rates.push(await one.step());
+      one.wasFlat ||= isFlat(one.rates);
+    }
 }
 
-async function unlessFailed<T>(runner: Runner<T>, step: () => Promise<void>): Promise<void> {
-  if (runner.failed !== undefined) return;
+const isFlat = (rates: readonly number[]): boolean =>
+  rates.length >= 10 && median(rates.slice(-5)) <= 1.03 * median(rates.slice(-10, -5));
+
+async function unlessFailed<T>(runner: Runner<unknown>, step: () => Promise<T>): Promise<T | undefined> {
+  if (runner.failed !== undefined) return undefined;
   try {
-    await within(ROUND_TIMEOUT_MS, step());
+    return await within(ROUND_TIMEOUT_MS, step());
   } catch (error) {
     runner.failed = messageOf(error);
+    return undefined;
   }
 }
 

@@ -40,6 +40,26 @@ test.each([
   expect(taken).toBe(steps);
 });
 
+test('contenders take turns in the warm-up until the last is flat, even if one fails', async () => {
+  const order: string[] = [];
+  const risesFor: Record<string, number> = { a: 1, c: 8 };
+  const runners = await inRounds([named('a'), named('b'), named('c')], 1, async ({ id }, _, warmUpWith) => {
+    let taken = 0;
+    warmUpWith(async () => {
+      order.push(id);
+      if (id === 'b') throw new Error('no luck');
+      return Math.min(++taken, risesFor[id] as number);
+    });
+    return async () => taken;
+  });
+  expect(order.join('')).toBe(`abc${'ac'.repeat(14)}`);
+  expect(runners).toMatchObject([
+    { measured: [15] },
+    { failed: 'no luck', measured: [] },
+    { measured: [15] },
+  ]);
+});
+
 test('times out work that hangs', async () => {
   await expect(within(20, new Promise(() => {}))).rejects.toThrow('timed out after 0.02 s');
   await expect(within(1_000, Promise.resolve(1))).resolves.toBe(1);

@@ -1,16 +1,24 @@
-import type { HoldfastOptions } from 'holdfast';
+import type { HoldfastOptions, Lease } from 'holdfast';
 import type { Redis } from 'ioredis';
 import { type Contender, TTL_MS, type Weighted } from './contender.ts';
 
 /** The default of ten seconds is too short for a queue of 10,000 waiters. */
 const WAIT_MS = 600_000;
 
+/** As in the manual, the function reads its signal, which Holdfast creates only then. */
+export const withSignal =
+  <T>(work: () => Promise<T>) =>
+  ({ signal }: Pick<Lease, 'signal'>): Promise<T> => {
+    signal.throwIfAborted();
+    return work();
+  };
+
 const withOptions = (options: HoldfastOptions): Pick<Contender, 'lock' | 'semaphore'> => ({
   async lock({ redis }, { ttlMs }) {
     const { Holdfast } = await import('holdfast');
     const instance = new Holdfast(redis, options);
     return {
-      use: (name, work) => instance.lock(name).use(work),
+      use: (name, work) => instance.lock(name).use(withSignal(work)),
       async acquire(name) {
         const lease = await instance.lock(name, { ttlMs, waitMs: WAIT_MS }).acquire();
         return () => lease.release();
@@ -27,7 +35,7 @@ const withOptions = (options: HoldfastOptions): Pick<Contender, 'lock' | 'semaph
         const lease = await of(name).acquire();
         return () => lease.release();
       },
-      use: (name, work) => instance.semaphore(name, { limit }).use(work),
+      use: (name, work) => instance.semaphore(name, { limit }).use(withSignal(work)),
       async tryAcquire(name) {
         const lease = await of(name).tryAcquire();
         return lease && (() => lease.release());

@@ -17,7 +17,7 @@ import {
   type Target,
 } from '../part.ts';
 import { Pool } from '../pool.ts';
-import { inRounds, summaryRow, warmUntilFlat } from '../rounds.ts';
+import { inRounds, summaryRow } from '../rounds.ts';
 import { commandUs, resetStats } from '../server-usage.ts';
 import type { Assignment, Job } from './uncontended-worker.ts';
 
@@ -55,7 +55,7 @@ async function measure(
   const runners = await inRounds(
     contenders,
     size.rounds,
-    async ({ id, commands, semaphoreCommands }, own) => {
+    async ({ id, commands, semaphoreCommands }, own, warmUpWith) => {
       const worker = own(
         new Pool<Assignment, Job, number>('parts/uncontended-worker.js', [
           { contender: originalId(id), client, limit, ports: link.ports },
@@ -66,12 +66,13 @@ async function measure(
         const concurrent = { lanes: IN_FLIGHT, calls: Math.ceil(calls / 25) };
         const lanUs = await time({ calls: Math.ceil(size.calls / 50), newNames: true, network: 'lan' });
         await resetStats(server);
-        const pairUs = await time({ calls });
+        // Most semaphores belong to one account and are rarely used, which costs as much as a new name.
+        const pairUs = await time({ calls, newNames: limit > 1 });
         const serverUs = (await commandUs(server, limit === 1 ? commands : semaphoreCommands)) / calls;
         const newPerSecond = 1e6 / (await time({ ...concurrent, newNames: true }));
         return { pairUs, lanUs, serverUs, newPerSecond };
       };
-      if (size !== QUICK) await warmUntilFlat(async () => 1 / (await round(WARM_UP_CALLS)).pairUs);
+      if (size !== QUICK) warmUpWith(async () => 1 / (await round(WARM_UP_CALLS)).pairUs);
       return () => round(size.calls);
     },
   );
@@ -103,7 +104,9 @@ const semaphoreTable = (rows: Row[]): Table => ({
   columns: COLUMNS,
   rows,
   aims: [],
-  notes: ['The bare commands are two scripts, with one ZADD and one ZREM, and enforce no limit.'],
+  notes: [
+    'Each call uses a new name. The bare commands are two scripts, with one ZADD and one ZREM, and enforce no limit.',
+  ],
 });
 
 export const uncontended: Part = {

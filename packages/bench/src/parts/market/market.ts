@@ -5,7 +5,7 @@ import { holdfast } from '../../libraries/holdfast.ts';
 import { redisSemaphore } from '../../libraries/redis-semaphore.ts';
 import { NETWORK_LABELS, startProxy } from '../../link/link.ts';
 import { atLeast, type Column, type Part, type Row, ratioOf, type Settings, type Table } from '../../part.ts';
-import { inRounds, type Runner, summaryRow, warmUntilFlat } from '../../rounds.ts';
+import { inRounds, type Runner, summaryRow } from '../../rounds.ts';
 import { script, transact, watch } from './techniques.ts';
 import { type Job, Traders } from './traders.ts';
 
@@ -94,7 +94,7 @@ async function measure(
   return await inRounds(
     contenders,
     rounds.length,
-    async ({ id: contender, label }, own) => {
+    async ({ id: contender, label }, own, warmUpWith) => {
       progress(`warming up ${label}`);
       const server = own(await startServer());
       const traders = own(
@@ -103,7 +103,7 @@ async function measure(
       // Waiting and the second connection first: V8 would discard code that it had compiled without them.
       await traders.trade({ scope: 'market', network: 'lan', runMs: BRIEF_MS });
       await traders.trade({ scope: 'item', network: 'lan', runMs: BRIEF_MS });
-      if (!quick) await warmUntilFlat(async () => (await traders.trade(WARM_UP)).perSecond);
+      if (!quick) warmUpWith(async () => (await traders.trade(WARM_UP)).perSecond);
       let round = 0;
       return async () => {
         const { id, scope, network, runMs } = rounds[round++] as Variant;
