@@ -5,6 +5,7 @@ import { freeze } from './freeze/freeze.ts';
 import { restart } from './freeze/restart.ts';
 import { growth } from './growth.ts';
 import { market } from './market/market.ts';
+import { memory } from './memory.ts';
 import { flood, overload } from './overload/overload.ts';
 import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
@@ -34,6 +35,7 @@ export const parts: readonly Part[] = [
   tightLoop,
   singleFlight,
   growth,
+  memory,
   recovery,
   semaphore,
   quorum,
