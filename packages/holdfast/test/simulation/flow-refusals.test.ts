@@ -59,6 +59,18 @@ describe('a server that refuses', () => {
     }),
   );
 
+  it('after some downtime gets only about 500 of the callers that were held meanwhile', () =>
+    Congestion.play(async (world) => {
+      const holdfast = await world.open({}, world.clients(false));
+      world.disconnect(4_000);
+      world.refuse('LOADING', 60_000);
+      await world.offer(250, 5_000, (name) => holdfast.lock(`late:${name}`).use(nothing));
+      const keys = world.sent.flatMap((command) => (isPing(command) ? [] : command.keys));
+      const names = new Set(keys.filter((key) => key.startsWith('late:')));
+      expect(names.size).toBeGreaterThan(500);
+      expect(names.size).toBeLessThan(550);
+    }));
+
   it('counts only calls that are refused in a row', () =>
     Congestion.play(async (world) => {
       const holdfast = await world.open();

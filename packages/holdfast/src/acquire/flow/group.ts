@@ -26,6 +26,8 @@ export interface Round {
   readonly wasDelayed?: boolean;
   /** The round trip without any backlog. */
   readonly distanceMs?: number;
+  /** How many more calls may be sent to a server that is refusing them all. */
+  readonly room?: number;
 }
 
 export interface Group {
@@ -43,7 +45,7 @@ export function isSteady(firstMs: number, secondMs: number): boolean {
 }
 
 export function nextGroup(
-  { callers, requestsEach = 1, tookMs, costMs, wasDelayed, distanceMs = Infinity }: Round,
+  { callers, requestsEach = 1, tookMs, costMs, wasDelayed, distanceMs = Infinity, room = Infinity }: Round,
   commandTimeoutMs: number,
 ): Group {
   // The releases of one group come before the requests of the next, and neither may time out.
@@ -53,7 +55,7 @@ export function nextGroup(
   const isSaturated = costMs !== undefined && growth < MAX_GROWTH && !wasDelayed;
   const maxSize = Math.min(MAX_SIZE.distant, Math.max(MAX_SIZE.near, distanceMs * MAX_SIZE.perMsOfDistance));
   return {
-    size: Math.max(MIN_SIZE, Math.floor(Math.min(maxSize, Math.max(MIN_SIZE, callers) * growth))),
+    size: Math.max(MIN_SIZE, Math.floor(Math.min(maxSize, room, Math.max(MIN_SIZE, callers) * growth))),
     neededMs: isSaturated ? tookMs + Math.min(tookMs, budgetMs) : -Infinity,
   };
 }

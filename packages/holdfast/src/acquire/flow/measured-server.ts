@@ -87,6 +87,11 @@ export class MeasuredServer {
     return this.unservedCalls > MAX_BURST;
   }
 
+  /** How many more calls it takes until `hasManyUnserved`, if it refuses them all. */
+  get room(): number {
+    return this.isRefusingAll ? MAX_BURST + 1 - this.unservedCalls : Infinity;
+  }
+
   get hasBurst(): boolean {
     return this.unansweredCalls > this.maxBurst;
   }
