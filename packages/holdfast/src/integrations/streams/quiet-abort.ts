@@ -1,7 +1,12 @@
 /**
  * Keeps the abort after a disconnect from crashing the process through work that nobody awaits. Node reports
- * what an abort has failed before the next immediate. Until then, `process.emit` and the `destroy` of readable
- * streams are intercepted: abort errors are ignored, and all others pass through.
+ * what an abort has failed before the next immediate. Until then, `process.emit` and the `destroy` of
+ * readable streams are intercepted: abort errors are ignored, and all others pass through.
+ *
+ * An abort error is the signal's reason, an error with that `cause`, an error named `AbortError` or
+ * `CanceledError`, or the "Request was aborted." of OpenAI's and Anthropic's SDKs. An unrelated one in the
+ * same turn of the event loop is ignored too. Errors of later turns are not covered, nor is
+ * `--unhandled-rejections=strict`, nor are rejections on Bun, where they cannot be intercepted.
  *
  * This is the only place where the library replaces methods of Node. A listener for `unhandledRejection`
  * would not do, because many programs have their own, which exits.
