@@ -35,7 +35,7 @@ export function freePermits(evidence: Evidence): Violation[] {
 
 /**
  * For a semaphore on which many permits change hands per round trip. The nodes then hand out different slots
- * (docs/reference/quorum.md, "Semaphores"), and a waiter can lose several votes while others win. So the
+ * (docs/guides/redlock.md, "Semaphores"), and a waiter can lose several votes while others win. So the
  * 250 ms apply between two grants, and the total is 2 s. That finds a standstill, but not a waiter that sleeps
  * for one poll while others pass it: see `test/simulation/quorum-contention.test.ts` of the library for that.
  */
