@@ -1,4 +1,8 @@
-/** One run of a `singleFlight` function, and the publication of its outcome to the other processes. */
+/**
+ * One run of a `singleFlight` function, and the publication of its outcome to the other processes. If that
+ * fails because of a transient error or `OOM`, the process keeps the lock and retries for one `ttlMs`. Its
+ * own callers get the result in any case.
+ */
 
 import { ServerRefusedError } from '../errors.ts';
 import { isRecoverable } from '../failure/classify.ts';

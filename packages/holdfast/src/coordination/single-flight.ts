@@ -31,14 +31,16 @@ export interface SingleFlightOptions<T = unknown, Encoded extends string | Uint8
   extends Pick<AcquireOptions, 'ttlMs' | 'renewEveryMs' | 'maxHoldMs' | 'maxOutageMs' | 'within'> {
   /**
    * How long this caller waits for the result, including the run itself, in ms: 0 to 2,147,483,647, or
-   * `Infinity`. Default: the instance's `waitMs`. If neither is set, it is 10,000, and longer while another
-   * process takes over from one that died or failed. With 0, it waits only for a run of its own function.
+   * `Infinity`. Default: the instance's `waitMs`. If neither is set, it is 10,000, and up to 20,000 plus one
+   * `ttlMs` while another process takes over from one that died or failed. With 0, it waits only for a run of
+   * its own function.
    */
   readonly waitMs?: number | undefined;
   /** Ends this caller's wait with `signal.reason`. A run in progress continues. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * How long after the end of this run later callers get its result, too, in ms: up to 366 days. Default 0.
+   * How long after the end of this run later callers get its result, too, in ms: up to 366 days. The value of
+   * the call whose function runs applies. Default 0.
    */
   readonly keepMs?: number | undefined;
   /**
