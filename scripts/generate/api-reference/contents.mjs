@@ -61,7 +61,7 @@ export const PAGES = [
     summary:
       '`use`, `tryUse` and `acquire`, the lease that they give you, and options such as `ttlMs` and `waitMs`',
     guides:
-      'Start with the guide to [locks](../start/locks.md). [Leases](../reference/leases.md) has the rules for rare cases.',
+      'Start with the guide to [locks](../start/locks.md). [Leases](../reference/leases.md) shows how to release by hand, and how to detect a lost lease.',
     exports: {
       holdfast: [
         'Lock',

@@ -103,6 +103,10 @@ export class Lease implements AsyncDisposable {
    * Renews the lease now. It costs one round trip. Rejects only for a bad `ttlMs`: for a lost lease it
    * resolves with `lost`, and if the server did not reply, with `unknown`. After `unknown`, the lease is
    * still valid for `remainingMs()`.
+   *
+   * A renewal shortens the lease only if you pass a lower TTL. If that request fails or is resent, a copy may
+   * still arrive later. So after `renew(2_000)` has timed out, the lease is trusted for only 2 seconds at a
+   * time, and renewed accordingly. With `renew: false`, a later `renew(60_000)` then resolves with `unknown`.
    * @param ttlMs The TTL that this and all later renewals set: 1 to 86,400,000 ms; plain locks may have more.
    *   Default: the current `ttlMs`.
    * @example
