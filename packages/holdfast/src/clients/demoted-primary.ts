@@ -12,7 +12,10 @@ import type { Client, Command } from './client.ts';
 /** Shorter than GLIDE's default `requestTimeout`, so that the attempt after it finds the new primary. */
 const SLOW_MS = 200;
 
-/** A plain write, which a demoted primary does redirect. The primary refuses it, since it has no number. */
+/**
+ * A plain write, which a demoted primary does redirect. The primary refuses it, since it has no number: that
+ * changes nothing, but counts as an error in its statistics.
+ */
 export function redirectedWrite(key: string): Command {
   return { name: 'PEXPIRE', keys: [key], tail: ['holdfast-redirect'] };
 }

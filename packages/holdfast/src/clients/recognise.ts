@@ -94,7 +94,7 @@ function otherObject(value: object, has: (...names: string[]) => boolean): strin
     return `it is the library, not a client instance; ${PASS}`;
   const name = value.constructor?.name;
   const what = name && name !== 'Object' ? `an object of class ${name}` : 'an object';
-  return `it is ${what}, not a supported client; ${PASS}, or write an adapter as docs/stack/adapters.md shows`;
+  return `it is ${what}, not a supported client; ${PASS}, or write an adapter as docs/api/adapters.md shows`;
 }
 
 /** Every real client has at least one of these properties. */

@@ -163,7 +163,8 @@ export class Lease implements AsyncDisposable {
   /**
    * Releases the lock, and hands it to the next waiter if there is one. Earlier calls of `guard` finish
    * first. It costs one round trip. You can call it again and concurrently: all calls share one reply.
-   * Resolves with `expired` or `lost` if the lease had already ended.
+   * Resolves with `expired` or `lost` if the lease had already ended. If the connection drops during the
+   * release, that cannot be told from a repeated request, and the result is `released`.
    *
    * Rejects with a `ConnectionError` if no reply comes within `commandTimeoutMs`. Then the release is retried
    * in the background until the lease expires. A successful retry emits `releasedLate`. Calling `release()`
