@@ -58,8 +58,11 @@ export interface HoldfastEvents {
    */
   forceReleased: { name: string; fencingToken: number | undefined; outcome: ForceReleaseOutcome };
   /**
-   * Something works, but not as well as it should. If nobody listens, it becomes a process warning, for most
-   * codes only once. The codes are listed in docs/reference/errors.md.
+   * Something works, but not as well as it should. The codes are listed in docs/reference/errors.md.
+   *
+   * If nobody listens, it becomes a process warning, once for each code and instance. Only these codes can
+   * repeat: `HOLDFAST_DETACH_FAILED`, `HOLDFAST_LEADER_FAILED`, `HOLDFAST_LEADERSHIP_LOST`,
+   * `HOLDFAST_NODE_FAILING`, `HOLDFAST_RUN_HUNG`, `HOLDFAST_SERVER_BEHIND` and `HOLDFAST_STILL_TRYING`.
    */
   warning: { code: string; message: string };
 }
