@@ -155,7 +155,7 @@ export const PAGES = [
     title: 'Events and inspection',
     summary: 'the events of an instance, and the results of `inspect()` and `advice()`',
     guides:
-      'The guides are [Operating](../operations/operating.md) and [Metrics and traces](../operations/telemetry.md).',
+      'The guide is [Monitoring, metrics and traces](../operations/telemetry.md).',
     exports: {
       holdfast: [
         'HoldfastEvents',
