@@ -34,9 +34,15 @@ const INTERVAL_SHARE = 0.9;
 
 /**
  * Runs the method under a lock. `@Locked('invoice:{0.id}')` allows one call per invoice at a time, across all
- * processes. If the method returns an Observable, a generator or a stream, the lock is held until that ends.
- * Pass `within: []` if its caller does not await it, as with an `@OnEvent` listener. Errors and round trips
- * are those of `Lock.use`.
+ * processes. Pass `within: []` if its caller does not await it, as with an `@OnEvent` listener. Errors and
+ * round trips are those of `Lock.use`.
+ *
+ * Some results keep the lock after the method has returned:
+ *
+ * - An Observable or async iterable holds it until it ends or is cancelled. If nobody consumes it, the lock
+ *   is released after 1 s, and a later consumer acquires it again.
+ * - A stream, `StreamableFile` or generator holds it until it ends or is destroyed. If nobody consumes it, it
+ *   fails within twice `ttlMs`.
  * @throws TypeError or RangeError for an invalid name or option, when the class is defined
  * @example
  * ```ts
