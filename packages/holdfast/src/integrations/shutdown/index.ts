@@ -12,7 +12,8 @@ import { ProcessShutdown } from './process-shutdown.ts';
 export interface ShutdownOptions {
   /**
    * Node's HTTP or HTTPS server: the result of `app.listen()` in Express and Koa, or `app.server` in Fastify.
-   * It stops listening, and its requests finish before the drain. HTTP/2 is not supported.
+   * It stops listening, and its requests finish before the drain. Their responses get `Connection: close`,
+   * and idle connections are closed after a second or two. HTTP/2 is not supported.
    */
   readonly server?: Server | undefined;
   /**
