@@ -4,8 +4,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
+import { Holdfast } from 'holdfast';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
 import { folder, PROGRAM } from './support/cli.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -45,3 +47,32 @@ test.each(examples)(
   },
   60_000,
 );
+
+/** The JSON value with each number, string and boolean replaced by its type. */
+function shapeOf(json: string): unknown {
+  return JSON.parse(json, (_, value) => (typeof value === 'object' ? value : typeof value));
+}
+
+test('the entry in docs/tools/inspect.md has the fields that ls --json prints', async () => {
+  await server.command('FLUSHALL');
+  const redis = new Redis(server.url);
+  const holdfast = new Holdfast(redis, { prefix: 'lock', ttlMs: 600_000, waitMs: Infinity });
+  const lock = holdfast.lock('report');
+  await lock.acquire();
+  const waiting = lock.acquire().catch(() => {});
+  onTestFinished(async () => {
+    await holdfast.close();
+    await waiting;
+    redis.disconnect();
+  });
+  await eventually(async () => {
+    const { holder, queueLength } = await holdfast.inspect('report');
+    return holder?.host !== undefined && queueLength === 1;
+  });
+
+  const args = [PROGRAM, 'ls', '--prefix', 'lock', '--json', '--url', server.url];
+  const { stdout } = await execute(process.execPath, args);
+  const page = readFileSync(join(ROOT, 'docs/tools/inspect.md'), 'utf8');
+  const [, entry = ''] = /^```json\n(.*?)^```$/ms.exec(page) ?? [];
+  expect(shapeOf(stdout)).toHaveProperty('locks', [shapeOf(entry)]);
+});
