@@ -313,6 +313,16 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ['retry', 'docs/operations/troubleshooting.html#how-do-i-retry'],
     ['extend', 'docs/operations/troubleshooting.html#how-do-i-extend-a-lock'],
     ['Express middleware', 'docs/stack/http.html'],
+    ['cache stampede', 'docs/recipes/fill-a-cache.html'],
+    ['backpressure', 'docs/guides/overload.html'],
+    ['force unlock', 'docs/operations/troubleshooting.html#force-an-unlock'],
+    ['unlock', 'docs/operations/troubleshooting.html#force-an-unlock'],
+    ['lock expired', 'docs/operations/troubleshooting.html#a-lock-expired-during-the-work'],
+    ['tryLock', 'docs/start/locks.html#skip-the-work-if-the-lock-is-taken'],
+    ['Docker', 'docs/guides/shutdown.html'],
+    ['alert', 'docs/operations/telemetry.html'],
+    ['fair', 'docs/reference/safety.html'],
+    ['cancel', 'docs/recipes/stop-a-running-answer.html'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();

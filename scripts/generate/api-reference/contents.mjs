@@ -154,8 +154,7 @@ export const PAGES = [
     file: 'monitoring.md',
     title: 'Events and inspection',
     summary: 'the events of an instance, and the results of `inspect()` and `advice()`',
-    guides:
-      'The guide is [Monitoring, metrics and traces](../operations/telemetry.md).',
+    guides: 'The guide is [Monitoring, metrics and traces](../operations/telemetry.md).',
     exports: {
       holdfast: [
         'HoldfastEvents',
