@@ -1,4 +1,4 @@
-/** How options interact: see docs/reference/options.md. */
+/** How options interact. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { Holdfast, MemoryServer } from '../../src/index.ts';
