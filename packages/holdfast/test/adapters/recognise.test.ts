@@ -65,9 +65,9 @@ describe('recogniseClient', () => {
     [
       'options',
       { host: 'localhost', port: 6379 },
-      /it is an object, not a supported client; .*docs\/stack\/adapters\.md/,
+      /it is an object, not a supported client; .*docs\/api\/adapters\.md/,
     ],
-    ['another client', new (class Tedis {})(), /of class Tedis, .*docs\/stack\/adapters\.md/],
+    ['another client', new (class Tedis {})(), /of class Tedis, .*docs\/api\/adapters\.md/],
     ['an old GLIDE', { customCommand() {} }, /it is an older GLIDE client; Holdfast needs version 2\.5/],
     [
       'a GLIDE that hides its configuration',
