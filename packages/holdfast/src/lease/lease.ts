@@ -103,6 +103,10 @@ export class Lease implements AsyncDisposable {
    * Renews the lease now. It costs one round trip. Rejects only for a bad `ttlMs`: for a lost lease it
    * resolves with `lost`, and if the server did not reply, with `unknown`. After `unknown`, the lease is
    * still valid for `remainingMs()`.
+   *
+   * A renewal shortens the lease only if you pass a lower TTL. If that request fails or is resent, a copy may
+   * still arrive later. So after `renew(2_000)` has timed out, the lease is trusted for only 2 seconds at a
+   * time, and renewed accordingly. With `renew: false`, a later `renew(60_000)` then resolves with `unknown`.
    * @param ttlMs The TTL that this and all later renewals set: 1 to 86,400,000 ms; plain locks may have more.
    *   Default: the current `ttlMs`.
    * @example
@@ -159,7 +163,8 @@ export class Lease implements AsyncDisposable {
   /**
    * Releases the lock, and hands it to the next waiter if there is one. Earlier calls of `guard` finish
    * first. It costs one round trip. You can call it again and concurrently: all calls share one reply.
-   * Resolves with `expired` or `lost` if the lease had already ended.
+   * Resolves with `expired` or `lost` if the lease had already ended. If the connection drops during the
+   * release, that cannot be told from a repeated request, and the result is `released`.
    *
    * Rejects with a `ConnectionError` if no reply comes within `commandTimeoutMs`. Then the release is retried
    * in the background until the lease expires. A successful retry emits `releasedLate`. Calling `release()`
