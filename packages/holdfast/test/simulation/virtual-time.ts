@@ -49,7 +49,7 @@ export class VirtualTime {
   /** Runs until `isOver`, or until no events remain. */
   async run(isOver: () => boolean, afterStep?: () => void): Promise<void> {
     while (!isOver()) {
-      const due = this.dues.pop();
+      const due = this.take();
       if (due === undefined) return;
       const { owner } = due;
       if (due.isOff) continue;
@@ -109,16 +109,31 @@ export class VirtualTime {
     };
   }
 
-  /** The next event due is last in the list. */
+  /** The events form a binary heap, since a congested process has a great many timers. */
   private put(due: Due): void {
-    let low = 0;
-    let high = this.dues.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isBefore(due, this.dues[middle] as Due)) low = middle + 1;
-      else high = middle;
+    const { dues } = this;
+    let at = dues.length;
+    for (let parent = (at - 1) >> 1; at > 0 && isBefore(due, dues[parent] as Due); parent = (at - 1) >> 1) {
+      dues[at] = dues[parent] as Due;
+      at = parent;
     }
-    this.dues.splice(low, 0, due);
+    dues[at] = due;
+  }
+
+  private take(): Due | undefined {
+    const { dues } = this;
+    const [first] = dues;
+    const last = dues.pop();
+    if (last === undefined || last === first) return first;
+    let at = 0;
+    for (let child = 1; child < dues.length; child = 2 * at + 1) {
+      if (child + 1 < dues.length && isBefore(dues[child + 1] as Due, dues[child] as Due)) child++;
+      if (!isBefore(dues[child] as Due, last)) break;
+      dues[at] = dues[child] as Due;
+      at = child;
+    }
+    dues[at] = last;
+    return first;
   }
 }
 
