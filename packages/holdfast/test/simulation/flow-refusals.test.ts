@@ -93,7 +93,9 @@ describe('a server that refuses', () => {
       expect(await distinct(calls)).toEqual(['done']);
       expect(performance.now() - endsAt).toBeLessThan(250);
       expect(order).toEqual(order.toSorted((a, b) => a - b));
-      expect(warningsOf(world, 'HOLDFAST_SERVER_BEHIND')).toHaveLength(1);
+      expect(warningsOf(world, 'HOLDFAST_SERVER_BEHIND')).toMatchObject([
+        { message: expect.stringContaining('it is loading its data') },
+      ]);
       expect(await isHeld(world, holdfast)).toBe(false);
     }));
 
