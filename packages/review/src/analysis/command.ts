@@ -2,6 +2,7 @@
 
 import type { Language } from '../syntax/code.ts';
 import { type Endless, timeoutFrom } from './amount.ts';
+import { isLocalCollection } from './collection.ts';
 import type { Timeout } from './event.ts';
 import { entry } from './operators.ts';
 import { type Arg, identity, NULL, plain, unknown, type Value } from './value.ts';
@@ -187,17 +188,6 @@ export function commandOf(
     return undefined;
   if (args.length === 0 && !KEYLESS.has(verb)) return undefined;
   return { ...buildCommand(verb, verb === 'set' ? flat(args) : args), spelling: name };
-}
-
-export const COLLECTION =
-  /^(Weak|Concurrent|Linked|Tree|I)?(Hash)?(Map|Set|Dictionary)\b|^(LRU\w*|NodeCache|ThreadLocal|Atomic\w+|Headers|URLSearchParams|sync\.Map)\b/;
-
-export function isLocalCollection(value: Value): boolean {
-  return (
-    value.is === 'list' ||
-    (value.is === 'object' && value.entries.length === 0) ||
-    (value.is === 'made' && COLLECTION.test(value.name))
-  );
 }
 
 /** The caches of Django, Laravel and Rails, which are used as locks, too. */

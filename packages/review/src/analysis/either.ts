@@ -1,7 +1,7 @@
 /** One value for a constant or a field that may have several, where the path cannot fork. */
 
 import { weakest, withAmount } from './amount.ts';
-import { isLocalCollection } from './command.ts';
+import { isLocalCollection } from './collection.ts';
 import { entry } from './operators.ts';
 import { riskiest, withOrigin } from './origin.ts';
 import { identity, NULL, truth, unknown, type Value } from './value.ts';

@@ -1,6 +1,5 @@
 /** The events on a lock's keys, in execution order along one path. */
 import type { Class, Unit } from '../syntax/code.ts';
-import type { Expiry } from './expiry.ts';
 import type { Scope } from './scope.ts';
 import type { Arg, Value } from './value.ts';
 
@@ -25,6 +24,14 @@ export function callStack({
 
 /** Whether a key expires. `unknown`: it depends on a value that the analysis could not resolve. */
 export type Timeout = 'yes' | 'no' | 'unknown';
+
+/** The time to live that a command sets. */
+export interface Expiry {
+  /** A number, or an expression if it could not be resolved. */
+  readonly amount: string;
+  /** `duration`: a value of the language's own type, such as `Duration.ofMinutes(5)`. */
+  readonly unit: 's' | 'ms' | 'duration';
+}
 
 export type AcquireResult = 'yes' | 'no' | 'error';
 

@@ -1,14 +1,9 @@
 /** The time to live that a command sets, so that a suggested fix can keep it. */
+
 import type { Language } from '../syntax/code.ts';
 import type { Command } from './command.ts';
+import type { Expiry } from './event.ts';
 import { type Arg, identity, plain, type Value } from './value.ts';
-
-export interface Expiry {
-  /** A number, or an expression if it could not be resolved. */
-  readonly amount: string;
-  /** `duration`: a value of the language's own type, such as `Duration.ofMinutes(5)`. */
-  readonly unit: 's' | 'ms' | 'duration';
-}
 
 const SECONDS = /^(ex|expires_in|timeout|ttl|time|seconds)$/i;
 const HAS_DURATIONS = /^(go|java|kotlin|csharp)$/;

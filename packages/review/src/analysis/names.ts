@@ -7,7 +7,7 @@ import { ancestorNames, inheritsFrom } from './ancestors.ts';
 import { alwaysThrows } from './builtins.ts';
 import { methodOf } from './callee.ts';
 import { call } from './calls.ts';
-import { COLLECTION } from './command.ts';
+import { COLLECTION } from './collection.ts';
 import { derivationOf, mayBeReplaced, omittedDefault } from './constructors.ts';
 import type { Interpreter } from './interpreter.ts';
 import { entry, memberOf, part } from './operators.ts';

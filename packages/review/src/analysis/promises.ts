@@ -2,6 +2,7 @@
 
 import type { Call, Code } from '../syntax/code.ts';
 import { namesIn } from '../syntax/walk.ts';
+import { DEADLINE, TIMED_WAIT } from './deadline.ts';
 import { callStack, type Event } from './event.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
@@ -11,12 +12,6 @@ import { successAfterError } from './tries.ts';
 import { type Arg, unknown, type Value } from './value.ts';
 
 type Settler = Extract<Value, { is: 'settler' }>;
-
-/** A promise that only a timer settles, by rejecting it. */
-const DEADLINE: Value = { is: 'made', name: 'a deadline', args: [], line: 0 };
-
-/** A deadline whose `resolve` is handed to other code, such as an event emitter. */
-const TIMED_WAIT: Value = { ...DEADLINE };
 
 function deadlineOf(executor: Value): Value {
   if (executor.is !== 'function') return TIMED_WAIT;
@@ -104,16 +99,6 @@ export function runExecutor(
     if (isWaiting) return { ...one, how: 'throw', state: { ...one.state, truncated: true } };
     return { ...one, value: value ?? (timeout && !attempt ? deadlineOf(executor) : unknown('promise')) };
   });
-}
-
-/** The result of `Promise.race`, if it only limits the time that a command or a call may take. */
-export function winnerOf(racers: readonly Value[]): Value | undefined {
-  const others = racers.filter((one) => one !== DEADLINE && one !== TIMED_WAIT);
-  // A further racer that cannot be traced, such as an abort signal, is another way to give up.
-  const traced = others.length > 1 ? others.filter(({ is }) => is !== 'unknown') : others;
-  return traced.length === 1 && others.length < racers.length
-    ? traced[0]
-    : others.find(({ is }) => is === 'reply');
 }
 
 /** A call whose result is not kept, and which does not merely attach a handler. */

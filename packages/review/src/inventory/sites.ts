@@ -2,7 +2,7 @@
  * What the syntax alone says about each call: its key, what becomes of its reply, and whether the key is
  * removed anywhere. This is the evidence for the places that the interpreter could not trace.
  */
-import { COLLECTION } from '../analysis/command.ts';
+import { COLLECTION } from '../analysis/collection.ts';
 import type { SymbolTable } from '../analysis/symbols.ts';
 import { pattern } from '../analysis/value.ts';
 import { push } from '../multimap.ts';

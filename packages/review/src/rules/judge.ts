@@ -1,6 +1,5 @@
 /** From the paths of all entry points to a verdict on each acquire that they reach. */
-import type { Timeout } from '../analysis/event.ts';
-import type { Expiry } from '../analysis/expiry.ts';
+import type { Expiry, Timeout } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import type { Priority } from '../finding.ts';
 import { groupBy } from '../multimap.ts';

@@ -1,6 +1,5 @@
 /** A lock's expiry as source code, in each of the forms that the clients take. */
-import type { Timeout } from '../analysis/event.ts';
-import type { Expiry } from '../analysis/expiry.ts';
+import type { Expiry, Timeout } from '../analysis/event.ts';
 import type { Language } from '../syntax/code.ts';
 
 export interface Ttl {
