@@ -1,7 +1,9 @@
 /** What is reported: the fields of `--json`. */
-import type { Timeout } from './analysis/event.ts';
+
 import type { Context } from './files/context.ts';
 import type { Confidence, Fault } from './rules/fault.ts';
+import type { Priority } from './rules/judge.ts';
+import type { Timeout } from './timeout.ts';
 
 export interface Finding {
   /** The path as given, relative to the working directory. */
@@ -27,9 +29,6 @@ export interface DetailedFinding extends Finding {
   readonly code: readonly { readonly line: number; readonly text: string }[];
   readonly silenced?: string;
 }
-
-/** How much speaks for a possible lock being one. */
-export type Priority = 'high' | 'medium' | 'low';
 
 /** A place that may acquire a lock or a permit: the fields of `--inventory --json`. */
 export interface InventoryEntry {

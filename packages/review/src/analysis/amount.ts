@@ -1,7 +1,7 @@
 /** Whether a value that could not be resolved may be empty, and what that means for an expiry. */
 
+import type { Timeout } from '../timeout.ts';
 import { DURATION } from '../vocabulary.ts';
-import type { Timeout } from './event.ts';
 import { originOf, riskiest, withOrigin } from './origin.ts';
 import { answered, type State } from './scope.ts';
 import { type Amount, type Arg, FALSE, identity, plain, TRUE, truth, type Value } from './value.ts';

@@ -1,11 +1,10 @@
 /** A call graph by name, which selects the entry points and the calls that are worth inlining. */
 
 import type { Candidate } from '../inventory/candidates.ts';
-import { verbOfCall } from '../inventory/patterns.ts';
 import type { Code, Fn, Unit } from '../syntax/code.ts';
+import { verbOf, verbOfCall } from '../syntax/verbs.ts';
 import { bareCalls, keyNameOf, walk } from '../syntax/walk.ts';
 import { ACQUIRE, ADMISSION, LOCK, RELEASE, RENEW, SEMAPHORE, words } from '../vocabulary.ts';
-import { verbOf } from './command.ts';
 import { COMMON_NAME, type SymbolTable } from './symbols.ts';
 
 interface Summary {

@@ -1,10 +1,9 @@
 /** Call resolution: by the receiver's class, by its declared type, or else by name.  */
 
 import { basename, dirname } from 'node:path';
-import { RAW } from '../inventory/patterns.ts';
 import type { Call, Class, Code, Fn, Parameter } from '../syntax/code.ts';
+import { RAW, verbOf } from '../syntax/verbs.ts';
 import { inheritsFrom, namesModule } from './ancestors.ts';
-import { verbOf } from './command.ts';
 import type { Scope } from './scope.ts';
 import { COMMON_NAME, type SymbolTable } from './symbols.ts';
 import type { Value } from './value.ts';

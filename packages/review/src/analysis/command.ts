@@ -1,9 +1,10 @@
 /** Maps a call in any client to the Redis command that it sends. */
 
 import type { Language } from '../syntax/code.ts';
+import { springVerbOf, verbOf } from '../syntax/verbs.ts';
+import type { Timeout } from '../timeout.ts';
 import { type Endless, timeoutFrom } from './amount.ts';
 import { isLocalCollection } from './collection.ts';
-import type { Timeout } from './event.ts';
 import { entry } from './operators.ts';
 import { type Arg, identity, NULL, plain, unknown, type Value } from './value.ts';
 
@@ -22,134 +23,10 @@ export interface Command {
   readonly mayBeOtherStore?: boolean;
 }
 
-/** Client aliases for commands, in lower case and without `Async`. */
-const NAMES: Readonly<Record<string, string>> = {
-  setifabsent: 'setnx',
-  putifabsent: 'setnx',
-  trysetnx: 'setnx',
-  setnxex: 'setnx',
-  setexnx: 'setnx',
-  setifnotexists: 'setnx',
-  setifnotexist: 'setnx',
-  setvalueifnotexists: 'setnx',
-  setentryifnotexists: 'setnx',
-  tryset: 'setnx',
-  setargs: 'set',
-  stringsetandget: 'set',
-  hmset: 'hset',
-  stringset: 'set',
-  stringget: 'get',
-  stringgetset: 'getset',
-  getandset: 'getset',
-  stringincrement: 'incr',
-  stringdecrement: 'decr',
-  increment: 'incr',
-  decrement: 'decr',
-  incrby: 'incr',
-  decrby: 'decr',
-  keydelete: 'del',
-  delete: 'del',
-  unlink: 'del',
-  forget: 'del',
-  keyexpire: 'expire',
-  pexpire: 'expire',
-  expireat: 'expire',
-  pexpireat: 'expire',
-  pttl: 'ttl',
-  keytimetolive: 'ttl',
-  getexpire: 'ttl',
-  keyexists: 'exists',
-  haskey: 'exists',
-  getbuffer: 'get',
-  getdel: 'getdel',
-  getanddelete: 'getdel',
-  stringgetdelete: 'getdel',
-  sortedsetadd: 'zadd',
-  sortedsetremove: 'zrem',
-  sortedsetremoverangebyscore: 'zremrangebyscore',
-  sortedsetlength: 'zcard',
-  sortedsetrank: 'zrank',
-  setadd: 'sadd',
-  setremove: 'srem',
-  setlength: 'scard',
-  listleftpop: 'lpop',
-  listrightpop: 'rpop',
-  listleftpush: 'lpush',
-  listrightpush: 'rpush',
-  leftpop: 'lpop',
-  rightpop: 'rpop',
-  leftpush: 'lpush',
-  rightpush: 'rpush',
-  blpop: 'lpop',
-  brpop: 'rpop',
-  hashincrement: 'hincrby',
-  hashdecrement: 'hincrby',
-  hashset: 'hset',
-  hashdelete: 'hdel',
-  hashlength: 'hlen',
-  listlength: 'llen',
-  listremove: 'lrem',
-  setmembers: 'smembers',
-  hpexpire: 'hexpire',
-  hvals: 'hgetall',
-  hkeys: 'hgetall',
-  hashgetall: 'hgetall',
-};
-
-const VERBS = new Set(
-  `set setnx setex psetex get getset getdel del expire persist ttl exists incr decr zadd zrem zremrangebyscore zcard zcount zrank
-   zscore sadd srem scard lpop rpop lpush rpush llen hincrby hset hsetnx hdel hlen hget hexists watch unwatch multi exec discard time
-   eval evalsha locktake lockrelease lockextend lrem hexpire mget smembers hgetall zrange zrangebyscore lrange`.split(
-    /\s+/,
-  ),
-);
 const KEYLESS = new Set(['multi', 'exec', 'discard', 'time', 'unwatch']);
 /** Methods that take the command name as an argument. */
 const RAW =
   /^(do|docontext|call|pcall|sendcommand|executecommand|execute_command|rawcommand|executeraw|command|execute|send|send_command)$/;
-
-/** `opsForZSet().add(…)`: the same method name maps to a different command for each data type. */
-const KINDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  opsforzset: {
-    add: 'zadd',
-    remove: 'zrem',
-    removerangebyscore: 'zremrangebyscore',
-    zcard: 'zcard',
-    size: 'zcard',
-    rank: 'zrank',
-    count: 'zcount',
-  },
-  opsforset: { add: 'sadd', remove: 'srem', size: 'scard', members: 'smembers' },
-  opsforlist: { remove: 'lrem', size: 'llen' },
-  opsforhash: {
-    increment: 'hincrby',
-    put: 'hset',
-    putifabsent: 'hsetnx',
-    delete: 'hdel',
-    remove: 'hdel',
-    size: 'hlen',
-  },
-};
-
-/** The command of a method on `opsForSet()`, `boundSetOps(key)` and the like. */
-export function springVerbOf(operations: string, method: string): string | undefined {
-  const kind = operations.toLowerCase().replace(/^bound(\w+)ops$/, 'opsfor$1');
-  const name = method.replace(/AndAwait$/, '').toLowerCase();
-  return kind.startsWith('opsfor') ? KINDS[kind]?.[name] : undefined;
-}
-
-const verbs = new Map<string, string | undefined>();
-
-export function verbOf(name: string): string | undefined {
-  if (!verbs.has(name)) verbs.set(name, lookUpVerb(name));
-  return verbs.get(name);
-}
-
-function lookUpVerb(name: string): string | undefined {
-  const lowerName = name.replace(/(Async|Ctx|(And)?Await)$|[_?]/g, '').toLowerCase();
-  const verb = Object.hasOwn(NAMES, lowerName) ? NAMES[lowerName] : lowerName;
-  return verb !== undefined && VERBS.has(verb) ? verb : undefined;
-}
 
 export function commandOf(
   name: string,

@@ -1,5 +1,7 @@
 /** The events on a lock's keys, in execution order along one path. */
+
 import type { Class, Unit } from '../syntax/code.ts';
+import type { Timeout } from '../timeout.ts';
 import type { Scope } from './scope.ts';
 import type { Arg, Value } from './value.ts';
 
@@ -21,9 +23,6 @@ export function callStack({
     stack.push({ scope: one.caller, line: one.callLine });
   return stack.reverse();
 }
-
-/** Whether a key expires. `unknown`: it depends on a value that the analysis could not resolve. */
-export type Timeout = 'yes' | 'no' | 'unknown';
 
 /** The time to live that a command sets. */
 export interface Expiry {

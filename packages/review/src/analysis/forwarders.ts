@@ -1,9 +1,10 @@
 /** Forwarders: the project's functions that hand a command from their arguments to a Redis client. */
-import { RAW } from '../inventory/patterns.ts';
+
 import type { Call, Code, Fn, Language } from '../syntax/code.ts';
+import { RAW, verbOf } from '../syntax/verbs.ts';
 import { localsIn, namesIn, walk } from '../syntax/walk.ts';
 import { REDIS, words } from '../vocabulary.ts';
-import { type Command, commandOf, verbOf } from './command.ts';
+import { type Command, commandOf } from './command.ts';
 import type { Scope } from './scope.ts';
 import type { SymbolTable } from './symbols.ts';
 import { type Arg, identity, text, type Value } from './value.ts';

@@ -1,7 +1,7 @@
 /** Calls on a library's lock object: acquire, release and force-release. */
 
 import type { Code } from '../syntax/code.ts';
-import type { Timeout } from './event.ts';
+import type { Timeout } from '../timeout.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import { ACQUIRE_METHODS, FORCE_RELEASE_METHODS, RELEASE_METHODS } from './library.ts';

@@ -1,8 +1,8 @@
 /** Signs that there is no Redis client: a null check such as `if (!redis)`, or a failure to connect. */
 import type { Code, Fn } from '../syntax/code.ts';
+import { verbOf } from '../syntax/verbs.ts';
 import { walk } from '../syntax/walk.ts';
 import { words } from '../vocabulary.ts';
-import { verbOf } from './command.ts';
 import type { Interpreter } from './interpreter.ts';
 import type { Outcome } from './outcome.ts';
 import type { Scope, State } from './scope.ts';

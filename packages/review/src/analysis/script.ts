@@ -1,4 +1,5 @@
 /** Finds embedded Lua scripts and binds KEYS and ARGV by each client's convention. */
+import { LUA } from '../syntax/verbs.ts';
 import { type Arg, identity, NULL, plain, type Value } from './value.ts';
 
 export interface Script {
@@ -6,8 +7,6 @@ export interface Script {
   /** The declared key count (redigo). */
   readonly keys?: number;
 }
-
-export const LUA = /(?:redis|server)\.p?call\s*\(/;
 
 export function scriptOf(given: Value): Script | undefined {
   const value = plain(given);

@@ -2,10 +2,11 @@
 
 import type { Fn, Language } from '../syntax/code.ts';
 import { parse } from '../syntax/parse.ts';
+import type { Timeout } from '../timeout.ts';
 import { timeoutFrom } from './amount.ts';
 import type { Command } from './command.ts';
 import { setOptions } from './command.ts';
-import type { Expiry, Timeout } from './event.ts';
+import type { Expiry } from './event.ts';
 import { expiryOf } from './expiry.ts';
 import type { CommandGroup } from './group.ts';
 import type { Interpreter } from './interpreter.ts';

@@ -1,8 +1,8 @@
 /** Whether a call that spells out a command, but does not lead to a client, seems to send it as it is. */
 import type { Call, Code, Fn } from '../syntax/code.ts';
+import { verbOf } from '../syntax/verbs.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { words } from '../vocabulary.ts';
-import { verbOf } from './command.ts';
 
 /** These match the output of `words`. */
 const BUILDS = /^(new|create|build|make|add|append|push|format|encode)\b|\b(list|array|builder)\b/;

@@ -2,12 +2,12 @@
  * Finds the calls that spell out a command in their arguments, such as `redisCommand('SET', key, 1, 'NX')`,
  * and marks them. The later passes then see the command, whatever the function is called.
  */
-import { RAW, verbOfCall } from '../inventory/patterns.ts';
+
 import { groupBy } from '../multimap.ts';
 import type { Call, Code, SpelledCommand, Unit } from '../syntax/code.ts';
+import { RAW, verbOf, verbOfCall } from '../syntax/verbs.ts';
 import { localsIn, namesIn, walk } from '../syntax/walk.ts';
 import { LOCK, REDIS, words } from '../vocabulary.ts';
-import { verbOf } from './command.ts';
 import { markForwarder } from './forwarders.ts';
 import { COMMON_NAME, familyOf, type SymbolTable } from './symbols.ts';
 

@@ -3,10 +3,9 @@
 import { basename } from 'node:path';
 import { push } from '../multimap.ts';
 import type { Class, Code, Fn, Unit } from '../syntax/code.ts';
+import { LUA, verbOf } from '../syntax/verbs.ts';
 import { parts, walk } from '../syntax/walk.ts';
 import { ancestorNames } from './ancestors.ts';
-import { verbOf } from './command.ts';
-import { LUA } from './script.ts';
 
 interface Definition {
   readonly unit: Unit;

@@ -1,7 +1,7 @@
 /** Tells a forwarder that only copies and converts its arguments from one that may send something else. */
 import type { Call, Code, Fn } from '../syntax/code.ts';
+import { verbOf } from '../syntax/verbs.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
-import { verbOf } from './command.ts';
 import type { SymbolTable } from './symbols.ts';
 
 const OPTION = /^(nx|[ep]x(at)?|p?expire(at)?)$/i;

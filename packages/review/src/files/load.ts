@@ -1,9 +1,9 @@
 /** Reads the files and parses those that may involve a lock. */
 
-import { LUA } from '../analysis/script.ts';
 import { groupBy, push } from '../multimap.ts';
 import type { Unit } from '../syntax/code.ts';
 import { parse, prepare } from '../syntax/parse.ts';
+import { LUA } from '../syntax/verbs.ts';
 import { definesFunction } from '../syntax/walk.ts';
 import { LOCK_KEY, REDIS, words } from '../vocabulary.ts';
 import type { SourceFile } from './find.ts';

@@ -2,13 +2,13 @@
  * The first pass: every place in a file that matches a pattern of `patterns.ts`. It follows no calls and no
  * paths.
  */
-import type { Timeout } from '../analysis/event.ts';
-import { LUA } from '../analysis/script.ts';
-import type { SymbolTable } from '../analysis/symbols.ts';
-import type { Call, Code, Unit } from '../syntax/code.ts';
+
+import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
+import { LUA, verbOfCall } from '../syntax/verbs.ts';
 import { keyNameOf, namesIn, parts, walk } from '../syntax/walk.ts';
+import type { Timeout } from '../timeout.ts';
 import { OFF, words } from '../vocabulary.ts';
-import { type Pattern, patternOf, timeoutOfCall, verbOfCall } from './patterns.ts';
+import { type Pattern, patternOf, timeoutOfCall } from './patterns.ts';
 import { patternOfScript, timeoutOfScript } from './script-patterns.ts';
 
 export interface Candidate {
@@ -29,7 +29,16 @@ export interface Candidate {
   readonly source?: string;
 }
 
-export function candidatesIn(unit: Unit, symbols: SymbolTable): Candidate[] {
+/** What this pass has to know about the rest of the project. */
+interface Symbols {
+  usesRedis(unit: Unit): boolean;
+  /** The command that the project calls by this name. */
+  alias(name: string, unit: Unit): string | undefined;
+  functions(name: string, unit: Unit): readonly Fn[];
+  constant(name: string, unit: Unit): { readonly code: Code } | undefined;
+}
+
+export function candidatesIn(unit: Unit, symbols: Symbols): Candidate[] {
   const found: Candidate[] = [];
   const seen = new Set<Code>();
   const { language, path: file } = unit;

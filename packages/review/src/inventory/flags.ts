@@ -7,10 +7,10 @@ import type { SymbolTable } from '../analysis/symbols.ts';
 import { pattern, unknown } from '../analysis/value.ts';
 import type { Verdict } from '../rules/judge.ts';
 import type { Code, Fn } from '../syntax/code.ts';
+import { verbOfCall } from '../syntax/verbs.ts';
 import { namesIn, parts, walk } from '../syntax/walk.ts';
 import { DURATION, IN_PROGRESS, LOCK, OFF, REDIS, RELEASE, words } from '../vocabulary.ts';
 import { literalOf } from './keys.ts';
-import { verbOfCall } from './patterns.ts';
 import { operandsOf, type Site, type Sites, type Use } from './sites.ts';
 
 export const ENDLESS_FLAG =

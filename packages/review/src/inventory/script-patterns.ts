@@ -1,5 +1,5 @@
 /** The patterns of Lua scripts that may acquire a lock or a permit. */
-import type { Timeout } from '../analysis/event.ts';
+import type { Timeout } from '../timeout.ts';
 import type { Pattern } from './patterns.ts';
 
 export function patternOfScript(source: string): Pattern | undefined {

@@ -1,7 +1,7 @@
 /** Finds the Lua scripts in the reviewed files, with the names that the code gives them. */
 import { basename, dirname } from 'node:path';
-import { LUA } from '../analysis/script.ts';
 import type { Code, Unit } from '../syntax/code.ts';
+import { LUA } from '../syntax/verbs.ts';
 import { namesIn, parts } from '../syntax/walk.ts';
 import { literalsOf } from './candidates.ts';
 

@@ -8,10 +8,10 @@ import { pattern } from '../analysis/value.ts';
 import { push } from '../multimap.ts';
 import { hasLiteral } from '../rules/hold.ts';
 import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
+import { RAW, verbOfCall } from '../syntax/verbs.ts';
 import { bareCalls, namesIn, parts, walk } from '../syntax/walk.ts';
 import { REMOVE, words } from '../vocabulary.ts';
 import { keyText, type Resolve } from './keys.ts';
-import { RAW, verbOfCall } from './patterns.ts';
 
 /** A call, with or without arguments. */
 export interface Use {

@@ -1,7 +1,8 @@
 /** Calls that load or run a script whose text was not found. It may be a lock, so they forbid an all-clear. */
-import { LUA } from '../analysis/script.ts';
+
 import type { SymbolTable } from '../analysis/symbols.ts';
 import type { Code } from '../syntax/code.ts';
+import { LUA } from '../syntax/verbs.ts';
 import { namesIn, parts } from '../syntax/walk.ts';
 import { REDIS } from '../vocabulary.ts';
 import type { Candidate } from './candidates.ts';

@@ -1,8 +1,8 @@
 /** From the paths of all entry points to a verdict on each acquire that they reach. */
-import type { Expiry, Timeout } from '../analysis/event.ts';
+import type { Expiry } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
-import type { Priority } from '../finding.ts';
 import { groupBy } from '../multimap.ts';
+import type { Timeout } from '../timeout.ts';
 import { type MayBeIgnored, noteOnError } from './after-error.ts';
 import { withCheckThenSet, withFlagResets } from './check-then-set.ts';
 import { type Classification, classify } from './classify.ts';
@@ -18,6 +18,9 @@ import type { Violation } from './rule.ts';
 import { RULES } from './rules.ts';
 import { type Semaphore, semaphoresOf } from './semaphore.ts';
 import { timeoutOf } from './timeout.ts';
+
+/** How much speaks for a possible lock being one. */
+export type Priority = 'high' | 'medium' | 'low';
 
 export type Verdict = Classification & {
   readonly file: string;

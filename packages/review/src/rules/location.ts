@@ -1,9 +1,9 @@
 /** The reported location of an event, and the names of its enclosing functions. */
 
-import { verbOf } from '../analysis/command.ts';
 import { callStack, type Event } from '../analysis/event.ts';
 import type { Scope } from '../analysis/scope.ts';
 import type { Fn } from '../syntax/code.ts';
+import { verbOf } from '../syntax/verbs.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { ACQUIRE, LOCK, RELEASE, words } from '../vocabulary.ts';
 

@@ -1,7 +1,8 @@
 /** Finds the semaphores, and collects what the rules need to know about each. */
-import type { Event, Timeout } from '../analysis/event.ts';
+import type { Event } from '../analysis/event.ts';
 import type { Path } from '../analysis/interpreter.ts';
 import { groupBy } from '../multimap.ts';
+import type { Timeout } from '../timeout.ts';
 import { ADMISSION, words } from '../vocabulary.ts';
 import { confidenceIn, mayAcquire, onKeyOf, type Site } from './classify-permits.ts';
 import type { Confidence } from './fault.ts';

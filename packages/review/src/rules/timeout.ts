@@ -1,6 +1,7 @@
 /** Whether and how a lock expires. */
-import { callStack, type Event, type Timeout } from '../analysis/event.ts';
+import { callStack, type Event } from '../analysis/event.ts';
 import { groupBy } from '../multimap.ts';
+import type { Timeout } from '../timeout.ts';
 import type { Access, Hold } from './hold.ts';
 import type { Lock } from './lock.ts';
 

@@ -1,6 +1,7 @@
 /** A lock's expiry as source code, in each of the forms that the clients take. */
-import type { Expiry, Timeout } from '../analysis/event.ts';
+import type { Expiry } from '../analysis/event.ts';
 import type { Language } from '../syntax/code.ts';
+import type { Timeout } from '../timeout.ts';
 
 export interface Ttl {
   /** SET's option, and its argument. */
