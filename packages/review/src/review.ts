@@ -3,11 +3,11 @@
  */
 
 import { basename } from 'node:path';
-import { CallGraph } from './analysis/call-graph.ts';
-import { decoratedPaths, tracedDecorators } from './analysis/decorators.ts';
-import { Interpreter, type Path } from './analysis/interpreter.ts';
-import { markSpelledCommands } from './analysis/spelled-commands.ts';
-import { type Project, SymbolTable } from './analysis/symbols.ts';
+import { CallGraph } from './analysis/interpreter/call-graph.ts';
+import { decoratedPaths, tracedDecorators } from './analysis/interpreter/decorators.ts';
+import { Interpreter, type Path } from './analysis/interpreter/interpreter.ts';
+import { markSpelledCommands } from './analysis/symbols/spelled-commands.ts';
+import { type Project, SymbolTable } from './analysis/symbols/symbols.ts';
 import { isTestFunction } from './files/context.ts';
 import type { Source } from './files/load.ts';
 import { candidatesIn, scriptCandidate, textCandidates } from './inventory/candidates.ts';

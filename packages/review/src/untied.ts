@@ -1,7 +1,7 @@
 /** Locks that no call ties to a Redis client. They are judged by their text, and never get an all-clear. */
 import { basename } from 'node:path';
-import type { Interpreter, Path } from './analysis/interpreter.ts';
-import { scriptEntry, subjectOf, withoutRole } from './analysis/script-entry.ts';
+import type { Interpreter, Path } from './analysis/interpreter/interpreter.ts';
+import { scriptEntry, subjectOf, withoutRole } from './analysis/interpreter/script-entry.ts';
 import { scriptCandidate } from './inventory/candidates.ts';
 import type { NamedScript } from './inventory/scripts.ts';
 import { groupBy } from './multimap.ts';

@@ -2,9 +2,10 @@
  * Locks without NX and without an expiry: a key, a hash field or a set member that is checked, set, and
  * deleted after the work. A preference or a cache can look much the same, so they are only possible locks.
  */
-import { isLogging } from '../analysis/builtins.ts';
-import type { SymbolTable } from '../analysis/symbols.ts';
-import { pattern, unknown } from '../analysis/value.ts';
+
+import type { SymbolTable } from '../analysis/symbols/symbols.ts';
+import { isLogging } from '../analysis/values/builtins.ts';
+import { pattern, unknown } from '../analysis/values/value.ts';
 import type { Verdict } from '../rules/judge.ts';
 import type { Code, Fn } from '../syntax/code.ts';
 import { verbOfCall } from '../syntax/verbs.ts';

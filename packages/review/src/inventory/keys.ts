@@ -1,6 +1,6 @@
 /** Keys as text, from the syntax alone, and in the form in which reports show them. */
-import { filled } from '../analysis/builtins.ts';
-import { identity, text } from '../analysis/value.ts';
+import { filled } from '../analysis/values/builtins.ts';
+import { identity, text } from '../analysis/values/value.ts';
 import type { Call, Code } from '../syntax/code.ts';
 import { LOCK_KEY, words } from '../vocabulary.ts';
 

@@ -2,9 +2,10 @@
  * What the syntax alone says about each call: its key, what becomes of its reply, and whether the key is
  * removed anywhere. This is the evidence for the places that the interpreter could not trace.
  */
-import { COLLECTION } from '../analysis/collection.ts';
-import type { SymbolTable } from '../analysis/symbols.ts';
-import { pattern } from '../analysis/value.ts';
+
+import type { SymbolTable } from '../analysis/symbols/symbols.ts';
+import { COLLECTION } from '../analysis/values/collection.ts';
+import { pattern } from '../analysis/values/value.ts';
 import { push } from '../multimap.ts';
 import { hasLiteral } from '../rules/hold.ts';
 import type { Call, Code, Fn, Unit } from '../syntax/code.ts';

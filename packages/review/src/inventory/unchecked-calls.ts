@@ -1,5 +1,5 @@
 /** Callers that the analysis did not follow, such as those behind an interface. Only their syntax is known. */
-import { familyOf } from '../analysis/symbols.ts';
+import { familyOf } from '../analysis/symbols/symbols.ts';
 import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { LOCK, RELEASE, words } from '../vocabulary.ts';

@@ -1,6 +1,6 @@
 /** Calls that load or run a script whose text was not found. It may be a lock, so they forbid an all-clear. */
 
-import type { SymbolTable } from '../analysis/symbols.ts';
+import type { SymbolTable } from '../analysis/symbols/symbols.ts';
 import type { Code } from '../syntax/code.ts';
 import { LUA } from '../syntax/verbs.ts';
 import { namesIn, parts } from '../syntax/walk.ts';

@@ -1,6 +1,6 @@
 /** What the code does after an acquire has failed with an error that it does not pass on. */
-import { callStack } from '../analysis/event.ts';
-import { identity, truth } from '../analysis/value.ts';
+import { callStack } from '../analysis/values/event.ts';
+import { identity, truth } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
 import type { Code, Fn } from '../syntax/code.ts';
 import { namesIn, walk } from '../syntax/walk.ts';

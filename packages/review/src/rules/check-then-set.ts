@@ -1,7 +1,8 @@
 /** Rewrites acquires without NX (GET or EXISTS and then SET, or GETSET) as acquire events. */
-import type { Acquire, Event } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
-import { identity, pattern } from '../analysis/value.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import type { Acquire, Event } from '../analysis/values/event.ts';
+import { identity, pattern } from '../analysis/values/value.ts';
 import { BUSY, LOCK, LOCKOUT, OFF, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { locationOf } from './location.ts';
 import { takesFirstFreeSlot } from './slots.ts';

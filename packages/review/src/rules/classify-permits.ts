@@ -1,9 +1,9 @@
 /** Decides whether a counter or a collection holds permits, or data such as a balance, members or a gauge. */
 import { basename } from 'node:path';
-import type { Event } from '../analysis/event.ts';
-import { isScriptKey } from '../analysis/script-entry.ts';
-import { familyOf } from '../analysis/symbols.ts';
-import { identity, pattern, truth } from '../analysis/value.ts';
+import { isScriptKey } from '../analysis/interpreter/script-entry.ts';
+import { familyOf } from '../analysis/symbols/symbols.ts';
+import type { Event } from '../analysis/values/event.ts';
+import { identity, pattern, truth } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
 import { namesIn } from '../syntax/walk.ts';
 import {

@@ -1,6 +1,6 @@
 /** Decides whether an acquire is a lock, or another use of SET NX. */
 import { basename } from 'node:path';
-import { contains, identity } from '../analysis/value.ts';
+import { contains, identity } from '../analysis/values/value.ts';
 import { ACQUIRE, BUSY, DATA, LOCK, NOT_A_LOCK, RELEASE, words } from '../vocabulary.ts';
 import type { Confidence } from './fault.ts';
 import { type Hold, hasLiteral, releases } from './hold.ts';

@@ -1,7 +1,8 @@
 /** A semaphore may create its counter with `SET key 1`, which then is no lock. */
-import type { Event } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
-import { identity, type Value } from '../analysis/value.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import type { Event } from '../analysis/values/event.ts';
+import { identity, type Value } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
 import { sameKey } from './hold.ts';
 import { type Change, isChange, isLimitOn, undoes } from './permit-use.ts';

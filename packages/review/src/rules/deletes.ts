@@ -1,5 +1,5 @@
 /** Classifies the deletes of a lock's key, for the rules about releases. */
-import { callStack, type Event } from '../analysis/event.ts';
+import { callStack, type Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Access, Hold } from './hold.ts';
 import { locationId, locationOf } from './location.ts';

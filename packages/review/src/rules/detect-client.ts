@@ -1,5 +1,5 @@
 /** Finds out which Redis client a file uses. Most files import it from another module of the project. */
-import { proximity } from '../analysis/symbols.ts';
+import { proximity } from '../analysis/symbols/symbols.ts';
 import type { Source } from '../files/load.ts';
 import type { Language } from '../syntax/code.ts';
 import { REDIS } from '../vocabulary.ts';

@@ -1,5 +1,5 @@
 /** Code that takes another lock when Redis fails. It does not fail open, but that lock is not checked. */
-import { identity } from '../analysis/value.ts';
+import { identity } from '../analysis/values/value.ts';
 import { LOCK, RELEASE, words } from '../vocabulary.ts';
 import type { Hold } from './hold.ts';
 

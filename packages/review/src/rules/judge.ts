@@ -1,6 +1,7 @@
 /** From the paths of all entry points to a verdict on each acquire that they reach. */
-import type { Expiry } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import type { Expiry } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';
 import { type MayBeIgnored, noteOnError } from './after-error.ts';

@@ -1,7 +1,7 @@
 /** The reported location of an event, and the names of its enclosing functions. */
 
-import { callStack, type Event } from '../analysis/event.ts';
-import type { Scope } from '../analysis/scope.ts';
+import { callStack, type Event } from '../analysis/values/event.ts';
+import type { Scope } from '../analysis/values/scope.ts';
 import type { Fn } from '../syntax/code.ts';
 import { verbOf } from '../syntax/verbs.ts';
 import { namesIn, walk } from '../syntax/walk.ts';

@@ -1,10 +1,10 @@
 /** Groups the acquires of one lock, and pairs them with the releases and renewals in other functions. */
 
 import { basename, dirname } from 'node:path';
-import type { Acquire, Event } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
-import { familyOf, proximity } from '../analysis/symbols.ts';
-import { identity } from '../analysis/value.ts';
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import { familyOf, proximity } from '../analysis/symbols/symbols.ts';
+import type { Acquire, Event } from '../analysis/values/event.ts';
+import { identity } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { ACQUIRE, FORCED, LOCK, RELEASE, RENEW, words } from '../vocabulary.ts';

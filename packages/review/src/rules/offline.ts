@@ -1,7 +1,8 @@
 /** Code that goes on without the lock because the client is missing or disconnected. */
-import { type Acquire, callStack, type Event } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
-import { identity } from '../analysis/value.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import { type Acquire, callStack, type Event } from '../analysis/values/event.ts';
+import { identity } from '../analysis/values/value.ts';
 import { type Hold, indicatesSuccess } from './hold.ts';
 import { locationOf } from './location.ts';
 

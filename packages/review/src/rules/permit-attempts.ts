@@ -1,7 +1,8 @@
 /** Rewrites the paths through a semaphore as attempts to acquire a lock, so that the same rules apply. */
-import type { Acquire, AcquireResult, Event } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
-import { NULL } from '../analysis/value.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import type { Acquire, AcquireResult, Event } from '../analysis/values/event.ts';
+import { NULL } from '../analysis/values/value.ts';
 import type { Fn } from '../syntax/code.ts';
 import { type Hold, holdsOf } from './hold.ts';
 import type { Attempts } from './lock.ts';

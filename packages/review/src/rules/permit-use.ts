@@ -1,6 +1,7 @@
 /** What each path does to a counter or a collection. */
-import type { Event } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import type { Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import { SEMAPHORE, words } from '../vocabulary.ts';
 import { locationId, locationOf } from './location.ts';

@@ -1,5 +1,5 @@
 /** What a rule consists of, and what it reports. */
-import type { Event } from '../analysis/event.ts';
+import type { Event } from '../analysis/values/event.ts';
 import type { Client } from './clients.ts';
 import type { Fault } from './fault.ts';
 import { forwardedAt, locationOf } from './location.ts';

@@ -1,6 +1,7 @@
 /** Finds the semaphores, and collects what the rules need to know about each. */
-import type { Event } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import type { Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';
 import { ADMISSION, words } from '../vocabulary.ts';

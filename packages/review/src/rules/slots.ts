@@ -1,5 +1,5 @@
 /** Scripts that keep each permit of a semaphore in a key of its own. */
-import type { Event } from '../analysis/event.ts';
+import type { Event } from '../analysis/values/event.ts';
 import type { Code } from '../syntax/code.ts';
 import { namesIn, parts } from '../syntax/walk.ts';
 import { SEMAPHORE, words } from '../vocabulary.ts';

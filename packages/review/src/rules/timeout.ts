@@ -1,5 +1,5 @@
 /** Whether and how a lock expires. */
-import { callStack, type Event } from '../analysis/event.ts';
+import { callStack, type Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';
 import type { Access, Hold } from './hold.ts';

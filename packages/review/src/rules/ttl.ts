@@ -1,5 +1,5 @@
 /** A lock's expiry as source code, in each of the forms that the clients take. */
-import type { Expiry } from '../analysis/event.ts';
+import type { Expiry } from '../analysis/values/event.ts';
 import type { Language } from '../syntax/code.ts';
 import type { Timeout } from '../timeout.ts';
 

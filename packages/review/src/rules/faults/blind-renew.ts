@@ -1,6 +1,6 @@
 /** Example: `setInterval(() => redis.expire(key, 30), 10_000)`. */
-import type { Acquire, Event } from '../../analysis/event.ts';
-import { identity } from '../../analysis/value.ts';
+import type { Acquire, Event } from '../../analysis/values/event.ts';
+import { identity } from '../../analysis/values/value.ts';
 import { groupBy } from '../../multimap.ts';
 import { locationId } from '../location.ts';
 import { type Rule, type Violation, violation } from '../rule.ts';

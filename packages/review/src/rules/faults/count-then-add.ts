@@ -1,5 +1,5 @@
 /** Example: `if ((await redis.zcard(key)) < limit) await redis.zadd(key, now, id)`. */
-import { callStack, type Event } from '../../analysis/event.ts';
+import { callStack, type Event } from '../../analysis/values/event.ts';
 import { groupBy } from '../../multimap.ts';
 import { LOCK, RELEASE, words } from '../../vocabulary.ts';
 import { refusalAfter, type Use } from '../permit-use.ts';

@@ -1,5 +1,5 @@
 /** Example: `SETNX key token` or `INCR key`, and then `EXPIRE key 30`. */
-import { callStack } from '../../analysis/event.ts';
+import { callStack } from '../../analysis/values/event.ts';
 import { atomicAcquire } from '../fixes.ts';
 import type { Hold } from '../hold.ts';
 import type { Attempts } from '../lock.ts';

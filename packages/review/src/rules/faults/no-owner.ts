@@ -1,5 +1,5 @@
 /** Example: `SET key 1 NX PX 30000`. */
-import { identity, plain, type Value } from '../../analysis/value.ts';
+import { identity, plain, type Value } from '../../analysis/values/value.ts';
 import { groupBy } from '../../multimap.ts';
 import { releasesOf } from '../deletes.ts';
 import { type Rule, violation } from '../rule.ts';

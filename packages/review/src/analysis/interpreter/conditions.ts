@@ -1,0 +1,131 @@
+/** Conditions and operators. Each possible outcome forks the path. */
+
+import type { Code } from '../../syntax/code.ts';
+import { withAmount, withDefault } from '../values/amount.ts';
+import { type Branch, compare, decide } from '../values/branches.ts';
+import { computed } from '../values/operators.ts';
+import type { Outcome } from '../values/outcome.ts';
+import { answered, type Scope, type State, set } from '../values/scope.ts';
+import { FALSE, NULL, plain, TRUE, truth, unknown, type Value } from '../values/value.ts';
+import type { Interpreter } from './interpreter.ts';
+import { whenMissing, withMissingClient } from './missing-client.ts';
+
+/** Evaluates to a boolean, forking if it is unknown. */
+export function test(interpreter: Interpreter, code: Code, state: State, scope: Scope): Outcome[] {
+  if (code.is === 'binary' && (code.op === '&&' || code.op === '||'))
+    return both(interpreter, code, state, scope, true);
+  return interpreter.after(code, state, scope, (value, next) =>
+    tested(interpreter, code, value, next, scope),
+  );
+}
+
+function tested(
+  interpreter: Interpreter,
+  subject: Code,
+  value: Value,
+  state: State,
+  scope: Scope,
+): Outcome[] {
+  const outcomes = decided(interpreter, decide(value), subject.line, state, scope);
+  return withMissingClient(interpreter, outcomes, { subject, missing: false }, scope);
+}
+
+export function decided(
+  interpreter: Interpreter,
+  choices: readonly Branch[],
+  line: number,
+  state: State,
+  scope: Scope,
+): Outcome[] {
+  return choices.flatMap(({ yes, event, fact, failed }) => {
+    let next = state;
+    if (fact !== undefined) {
+      const before = answered(state, fact.name);
+      if (before !== undefined && truth(before) !== fact.holds) return [];
+      if (before === undefined) next = set(next, `? ${fact.name}`, fact.holds ? TRUE : FALSE);
+    }
+    if (failed) next = interpreter.note({ ...next, failed: true }, scope, line, 'caught', '');
+    if (event !== undefined) next = interpreter.note(next, scope, line, event.what, event.key, event);
+    return [{ how: 'on', value: yes ? TRUE : FALSE, state: next } as const];
+  });
+}
+
+/** `&&` and `||`: as a condition, or for their value. */
+function both(
+  interpreter: Interpreter,
+  code: Code & { is: 'binary' },
+  state: State,
+  scope: Scope,
+  asTest: boolean,
+): Outcome[] {
+  return interpreter.after(code.left, state, scope, (value, next) => {
+    // `JSON.parse(stored || '{}')` still counts as the stored value.
+    if (!asTest && code.op === '||' && value.is === 'count') return [{ how: 'on', value, state: next }];
+    if (!asTest && code.op === '||' && (value.is === 'stored' || value.is === 'unknown')) {
+      if (isFallback(code.right)) return withFallback(interpreter, value, code.right, next, scope);
+      if (value.is === 'stored') return [{ how: 'on', value, state: next }];
+    }
+    return tested(interpreter, code.left, value, next, scope).flatMap((one) => {
+      const decides = (truth(one.value) === true) === (code.op === '||');
+      const kept = code.op === '||' ? withAmount(value, 'positive') : value;
+      if (decides) return [{ ...one, value: asTest ? one.value : kept }];
+      return asTest
+        ? test(interpreter, code.right, one.state, scope)
+        : interpreter.run(code.right, one.state, scope);
+    });
+  });
+}
+
+export function binary(
+  interpreter: Interpreter,
+  code: Code & { is: 'binary' },
+  state: State,
+  scope: Scope,
+): Outcome[] {
+  const { op, left, right, line } = code;
+  if (op === '&&' || op === '||') return both(interpreter, code, state, scope, false);
+  if (op === '??')
+    return interpreter.after(left, state, scope, (value, next) => {
+      const is = plain(value);
+      const missing = (is.is === 'reply' && !is.yes) || (is.is === 'constant' && is.value === null);
+      const otherwise = (): Outcome[] =>
+        interpreter.run(right, whenMissing(interpreter, left, next, scope), scope);
+      if (missing) return otherwise();
+      if ((is.is === 'unknown' || is.is === 'stored') && isFallback(right))
+        return withFallback(interpreter, is, right, next, scope);
+      const both = is.is === 'unknown';
+      return [
+        { how: 'on', value: both ? withAmount(value, 'positive') : value, state: next },
+        ...(both ? otherwise() : []),
+      ];
+    });
+  return interpreter.all([left, right], state, scope, ([a = NULL, b = NULL], next) => {
+    // A token that happens to be empty on this path is still compared as a token.
+    const operand = (value: Value, source: Code, other: Value): Value =>
+      plain(other).is === 'stored' && source.is !== 'constant' && truth(value) === false
+        ? unknown('token')
+        : value;
+    const choices = compare(op, operand(a, left, b), operand(b, right, a));
+    if (choices === undefined) return [{ how: 'on', value: computed(op, a, b), state: next }];
+    const subject = isNull(right) || op === 'instanceof' ? left : isNull(left) ? right : undefined;
+    const outcomes = decided(interpreter, choices, line, next, scope);
+    return withMissingClient(interpreter, outcomes, { subject, missing: op === '==' }, scope);
+  });
+}
+
+const isNull = (code: Code): boolean => code.is === 'constant' && code.value === null;
+
+/** `ttl || 30` stays one unknown value. Forking on each default would multiply the paths. */
+const isFallback = ({ is }: Code): boolean =>
+  is === 'constant' || is === 'name' || is === 'member' || is === 'object';
+
+function withFallback(
+  interpreter: Interpreter,
+  value: Value,
+  fallback: Code,
+  state: State,
+  scope: Scope,
+): Outcome[] {
+  const byDefault = fallback.is === 'object' ? undefined : interpreter.evaluate(fallback, state, scope);
+  return [{ how: 'on', value: withDefault(value, byDefault), state }];
+}

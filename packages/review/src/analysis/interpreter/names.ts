@@ -1,0 +1,372 @@
+/** Resolves names, members and fields on a path, and applies assignments. */
+
+import type { Class, Code, Fn, Parameter, Unit } from '../../syntax/code.ts';
+import { DURATION, REDIS } from '../../vocabulary.ts';
+import { scriptOf } from '../redis/script.ts';
+import { ancestorNames, inheritsFrom } from '../symbols/ancestors.ts';
+import { methodOf } from '../symbols/callee.ts';
+import { derivationOf, mayBeReplaced, omittedDefault } from '../symbols/constructors.ts';
+import { amountOf, amountOfType, weakest, withAmount, withDefault } from '../values/amount.ts';
+import { alwaysThrows } from '../values/builtins.ts';
+import { COLLECTION } from '../values/collection.ts';
+import { entry, memberOf, part } from '../values/operators.ts';
+import { isSettingsType, originOf, withOrigin } from '../values/origin.ts';
+import type { Outcome } from '../values/outcome.ts';
+import { get, type Scope, START, type State, set, withExpiry } from '../values/scope.ts';
+import { NULL, unknown, type Value } from '../values/value.ts';
+import { call } from './calls.ts';
+import type { Interpreter } from './interpreter.ts';
+import { successAfterError } from './tries.ts';
+
+/** Languages in which a bare name may be a field. */
+const IMPLICIT_SELF = new Set(['java', 'kotlin', 'csharp', 'ruby']);
+
+/** Whether a `null` or `false` that its file never replaces is meant to stay, and is not set by other code. */
+const isSetting = (name: string): boolean =>
+  DURATION.test(name) || (name === name.toUpperCase() && !REDIS.test(name) && !/CLIENT|CONN|POOL/.test(name));
+
+export class Names {
+  readonly #interpreter: Interpreter;
+  readonly #constants = new Map<Code, Value>();
+  readonly #making = new Set<Code>();
+
+  constructor(interpreter: Interpreter) {
+    this.#interpreter = interpreter;
+  }
+
+  /** The value of a parameter whose caller is not known. */
+  argument(
+    { name, type = '', byDefault, pattern, rest, configured }: Parameter,
+    unit: Unit,
+    owner?: Class,
+  ): Value {
+    const amount = byDefault
+      ? amountOf(this.constant(byDefault, unit, owner))
+      : rest || pattern || amountOfType(type) === 'optional'
+        ? 'optional'
+        : 'positive';
+    const origin =
+      configured || isSettingsType(type)
+        ? 'setting'
+        : /\bstring\b/.test(type)
+          ? 'string'
+          : byDefault && originOf(this.constant(byDefault, unit, owner));
+    return withOrigin({ is: 'unknown', name: pattern ? 'options' : name, amount }, origin);
+  }
+
+  lookUp(name: string, line: number, state: State, scope: Scope): Outcome[] {
+    const on = (value: Value): Outcome[] => [{ how: 'on', value, state }];
+    const value = this.variable(name, state, scope);
+    if (value !== undefined) return on(value);
+    if (
+      IMPLICIT_SELF.has(scope.unit.language) &&
+      !(scope.unit.language === 'ruby' && scope.class?.methods.has(name))
+    ) {
+      const field = this.field(name, state, scope);
+      if (field !== undefined) return on(field);
+    }
+    // In Ruby a name may be a call.
+    const method =
+      scope.unit.language === 'ruby'
+        ? (methodOf(this.#interpreter.symbols, scope.class, name, scope) ??
+          this.#interpreter.symbols.function(name, scope.unit))
+        : undefined;
+    if (method !== undefined || (scope.unit.language === 'ruby' && alwaysThrows(name, 'ruby')))
+      return call(this.#interpreter, { is: 'call', name, args: [], line }, state, scope);
+    const constant = this.constantNamed(name, scope);
+    if (constant !== undefined) return on(constant);
+    const fn = this.#interpreter.symbols.function(name, scope.unit);
+    if (fn !== undefined && fn.owner === undefined)
+      return on({ is: 'function', fn, scope: this.#interpreter.scope(fn, { unit: fn.unit }) });
+    if (scope.unit.imports.has(name) && DURATION.test(name)) return on(withOrigin(unknown(name), 'constant'));
+    return on(this.#typed(unknown(name), name, scope));
+  }
+
+  /** A field or a property that could not be resolved may still be declared as a number. */
+  #typed(given: Value, name: string, { unit }: Scope): Value {
+    if (given.is !== 'unknown' || given.amount !== undefined) return given;
+    const types = this.#interpreter.symbols.fieldTypes(name, unit);
+    // No reviewed code initialises it, so it may be injected.
+    const isInjected =
+      originOf(given) === undefined && types.some((type) => isSettingsType(type) || DURATION.test(name));
+    const value = withOrigin(given, isInjected ? 'setting' : undefined);
+    return types.length > 0 && types.every((type) => amountOfType(type) === 'number')
+      ? withAmount(value, 'number')
+      : value;
+  }
+
+  variable(name: string, state: State, scope: Scope): Value | undefined {
+    for (let one: Scope | undefined = scope; one !== undefined; one = one.outer) {
+      const value = get(state, `${one.id}.${name}`);
+      if (value !== undefined) return value;
+    }
+    return undefined;
+  }
+
+  constantNamed(name: string, scope: Scope): Value | undefined {
+    const constant = this.#interpreter.symbols.constant(name, scope.unit);
+    return constant && this.#initial(name, this.constant(constant.code, constant.unit), constant.unit);
+  }
+
+  /**
+   * An initial value such as `null` or `false` says nothing about a variable that is reassigned elsewhere.
+   */
+  #initial(name: string, value: Value | undefined, unit: Unit, owner?: Scope['class']): Value | undefined {
+    const all = this.#interpreter.symbols.assignments(name, unit);
+    // The initial value of a duration already accounts for what the constructor assigns.
+    const isInitial = (code: Code): boolean =>
+      code === owner?.fields.get(name) ||
+      (owner !== undefined && derivationOf(owner, name)?.assigned.has(code) === true);
+    const assigned =
+      value !== undefined && DURATION.test(name) ? all.filter((code) => !isInitial(code)) : all;
+    const values = (codes: readonly Code[]): Value[] => codes.map((code) => this.constant(code, unit, owner));
+    const open = unknown(owner ? `self.${name}` : name);
+    if (value?.is === 'unknown' ? value.amount : value?.is === 'constant' && Number(value.value) > 0) {
+      const amount = weakest([value as Value, ...values(assigned)]);
+      return amount === 'positive' ? value : withAmount(value?.is === 'unknown' ? value : open, amount);
+    }
+    const isPlaceholder =
+      value === undefined || (value.is === 'constant' && (!value.value || value.value === true));
+    if (!(isPlaceholder || value.is === 'made')) return value;
+    // Python and Ruby declare a variable by assigning to it.
+    const isFixed = assigned.every(
+      (code) => code.is === 'constant' && value?.is === 'constant' && code.value === value.value,
+    );
+    const isUnset = value?.is === 'constant' && (value.value === null || value.value === false);
+    if (isFixed && (!isUnset || isSetting(name))) return value;
+    const script = values(assigned.slice(0, 2)).find((one) => scriptOf(one));
+    return script ?? (value !== undefined && isPlaceholder ? withAmount(open, 'optional') : value);
+  }
+
+  /** For a closure that runs later: by then the flags that it captured may have changed. */
+  forgetMutable(state: State, unit: Unit): State {
+    let next = state;
+    for (let one = state.variables; one !== undefined; one = one.before) {
+      const name = one.key.slice(one.key.indexOf('.') + 1);
+      if (
+        one.value.is === 'constant' &&
+        !one.value.value &&
+        this.#interpreter.symbols.assignments(name, unit).length > 0
+      )
+        next = set(next, one.key, unknown(name));
+    }
+    return next;
+  }
+
+  bind({ name, pattern }: Parameter, value: Value, state: State, scope: Scope): State {
+    return pattern
+      ? this.assign(pattern, value, state, scope, true)
+      : set(state, `${scope.id}.${name}`, value);
+  }
+
+  assign(target: Code, value: Value, before: State, scope: Scope, declares = false): State {
+    const label = target.is === 'index' ? target.index : target;
+    const isExpiry =
+      (value.is === 'made' && value.name === 'options') ||
+      DURATION.test('name' in label ? label.name : label.is === 'constant' ? String(label.value) : '');
+    const state = isExpiry ? withExpiry(before, value) : before;
+    if (target.is === 'list') {
+      const items =
+        value.is === 'answer' ? [value.value, value.error] : value.is === 'list' ? value.items : undefined;
+      return target.items.reduce(
+        (now, one, i) =>
+          this.assign(one, items?.[i] ?? part(value, { is: 'constant', value: i }), now, scope, declares),
+        state,
+      );
+    }
+    if (target.is === 'object')
+      return target.entries.reduce((now, [key, one]) => {
+        const name = key.is === 'constant' ? String(key.value) : '';
+        const isMissing =
+          value.is === 'object' && value.entries.length > 0 && entry(value, '...') === undefined;
+        // An `assign` in a pattern is a default.
+        const byDefault = one.is === 'assign' ? this.constant(one.value, scope.unit) : undefined;
+        const absent = isMissing ? (byDefault ?? NULL) : withDefault(memberOf(value, name), byDefault);
+        return this.assign(
+          one.is === 'assign' ? one.target : one,
+          entry(value, name) ?? absent,
+          now,
+          scope,
+          declares,
+        );
+      }, state);
+    if (target.is === 'member' && target.of.is === 'self')
+      return set(state, `self ${scope.class?.name}.${target.name}`, value);
+    if ((target.is === 'member' || target.is === 'index') && target.of.is === 'name') {
+      const whole = this.variable(target.of.name, state, scope);
+      const name =
+        target.is === 'member'
+          ? target.name
+          : target.index.is === 'constant'
+            ? String(target.index.value)
+            : '0';
+      const entries =
+        whole?.is === 'object'
+          ? whole.entries
+          : whole?.is === 'list'
+            ? whole.items.map((item, i) => [String(i), item] as const)
+            : undefined;
+      if (entries !== undefined)
+        return this.assign(target.of, { is: 'object', entries: [...entries, [name, value]] }, state, scope);
+    }
+    if (target.is !== 'name') return state;
+    const agreed = successAfterError(
+      this.#interpreter,
+      value.is === 'constant' || value.is === 'reply' ? value : NULL,
+      state,
+      scope,
+      target.line,
+    );
+    let at: Scope | undefined = declares ? undefined : scope;
+    while (at !== undefined && get(state, `${at.id}.${target.name}`) === undefined) at = at.outer;
+    if (at === undefined && !declares && scope.class?.types.has(target.name))
+      return set(agreed, `self ${scope.class.name}.${target.name}`, value);
+    return set(agreed, `${(at ?? scope).id}.${target.name}`, value);
+  }
+
+  member(of: Value, code: Code & { is: 'member' }, state: State, scope: Scope): Value {
+    const { symbols } = this.#interpreter;
+    if (code.of.is === 'self' || of.is === 'instance' || (of.is === 'unknown' && of.name === 'self')) {
+      const inside =
+        of.is === 'instance' && code.of.is !== 'self' ? { ...scope, class: of.class, self: of } : scope;
+      // Ruby's @name and PHP's $this->name are never the method of that name.
+      const method = /^(ruby|php)$/.test(scope.unit.language)
+        ? undefined
+        : (inside.class?.methods.get(code.name) ?? methodOf(symbols, inside.class, code.name, scope));
+      return (
+        this.field(code.name, state, inside) ??
+        entry(of, code.name) ??
+        (method && { is: 'function', fn: method, scope: inside }) ??
+        this.#property(code.name, scope) ??
+        this.#typed(unknown(`self.${code.name}`), code.name, scope)
+      );
+    }
+    const owner = code.of.is === 'name' ? symbols.class(code.of.name, scope.unit) : undefined;
+    const constant = owner?.fields.get(code.name);
+    const unit = owner && symbols.unitOf(owner);
+    // Python's `enum.auto()`
+    const isAuto = constant?.is === 'call' && constant.name === 'auto';
+    if (owner && isAuto) return { is: 'unknown', name: `${owner.name}.${code.name}`, enum: owner.name };
+    if (constant !== undefined && unit !== undefined)
+      return this.#initial(code.name, this.constant(constant, unit, owner), unit, owner) ?? NULL;
+    const value =
+      entry(of, code.name) ??
+      // `process.env.TTL` is not the project's constant `TTL`.
+      (of.is === 'unknown' && !of.name.endsWith('.env') ? this.#property(code.name, scope) : undefined) ??
+      this.#typed(memberOf(of, code.name), code.name, scope);
+    const holder = 'name' in code.of ? code.of.name : '';
+    return value.is === 'unknown' && symbols.isEnumMember(holder, code.name, scope.unit)
+      ? { ...value, enum: holder }
+      : value;
+  }
+
+  /**
+   * A script or an upper-case constant of a module or object that is not resolved, found by its name alone.
+   */
+  #property(name: string, scope: Scope): Value | undefined {
+    const value = this.constantNamed(name, scope);
+    if (value !== undefined && (scriptOf(value) || /^[A-Z]/.test(name))) return value;
+    return /script|lua|sha|lock|release|acquire/i.test(name)
+      ? this.#initial(name, undefined, scope.unit, scope.class)
+      : undefined;
+  }
+
+  /** The value assigned on this path, or else the initial value from the class or its constructor. */
+  field(name: string, state: State, scope: Scope): Value | undefined {
+    const owner = scope.class;
+    if (owner === undefined) return undefined;
+    const now = get(state, `self ${owner.name}.${name}`);
+    if (now !== undefined) return now;
+    const built = scope.self && entry(scope.self, name);
+    if (built !== undefined && DURATION.test(name)) return built;
+    const declares = (one: Scope['class']): boolean =>
+      one?.fields.has(name) === true || one?.types.has(name) === true;
+    const parent = declares(owner)
+      ? undefined
+      : ancestorNames(owner)
+          .map((one) => this.#interpreter.symbols.class(one, scope.unit))
+          .find((one) => one && declares(one) && inheritsFrom(owner, one));
+    if (parent !== undefined) return this.field(name, state, { ...scope, class: parent });
+    if (owner.settings.has(name)) return { is: 'unknown', name, amount: 'number', origin: 'setting' };
+    const type = owner.types.get(name);
+    if (type !== undefined && COLLECTION.test(type))
+      return { is: 'made', name: type, args: [], line: owner.line };
+    const unit = this.#interpreter.symbols.unitOf(owner) ?? scope.unit;
+    const instance = scope.self?.is === 'instance' ? scope.self : undefined;
+    // A subclass without a constructor passes its arguments on.
+    const inherits =
+      DURATION.test(name) &&
+      !instance?.class.setUp &&
+      instance?.class.parameters.length === 0 &&
+      inheritsFrom(instance.class, owner);
+    const self = instance?.class === owner || inherits ? instance : undefined;
+    const derivation = derivationOf(owner, name);
+    if (derivation !== undefined && !this.#making.has(derivation.code)) {
+      const value = this.constant(derivation.code, unit, owner, self);
+      return this.#initial(
+        name,
+        value.is === 'unknown' ? { ...value, name: `self.${name}` } : value,
+        unit,
+        owner,
+      );
+    }
+    const code = owner.fields.get(name);
+    const at = owner.parameters.findIndex((one) => one.name === (code?.is === 'name' ? code.name : name));
+    const parameter = owner.parameters[at];
+    const given =
+      self?.args.find((one) => one.name === (parameter?.name ?? name)) ??
+      self?.args.filter((one) => one.name === undefined)[at];
+    // A data class takes its fields as keyword arguments.
+    const isPassed = at >= 0 ? code === undefined || code.is === 'name' : owner.parameters.length === 0;
+    if (given !== undefined && isPassed) return given.value;
+    if (code !== undefined && (code.is !== 'name' || at < 0))
+      return this.#initial(name, this.constant(code, unit, owner, self), unit, owner);
+    if (parameter !== undefined) {
+      const value = this.#omitted({ ...parameter, name: `self.${name}` }, unit, owner, self);
+      return DURATION.test(name) ? this.#initial(name, value, unit, owner) : value;
+    }
+    return type === undefined ? undefined : this.#initial(name, undefined, unit, owner);
+  }
+
+  /** The value of a constructor's parameter for which `self`, if it is known, has no argument. */
+  #omitted(parameter: Parameter, unit: Unit, owner: Class | undefined, self: Value | undefined): Value {
+    const byDefault = self?.is === 'instance' ? omittedDefault(parameter, self.args) : undefined;
+    const isFinal = byDefault && !(owner && mayBeReplaced(owner, unit, this.#interpreter.symbols));
+    return isFinal ? this.constant(byDefault, unit, owner) : this.argument(parameter, unit, owner);
+  }
+
+  /** Evaluates a constant once, without side effects. */
+  constant(code: Code, unit: Unit, owner?: Scope['class'], self?: Value): Value {
+    const known = self === undefined ? this.#constants.get(code) : undefined;
+    if (known !== undefined) return known;
+    // The definition may be recursive.
+    if (this.#making.has(code)) return withOrigin(unknown('itself'), 'constant');
+    this.#making.add(code);
+    const fn: Fn = {
+      name: '',
+      parameters: [],
+      body: code,
+      line: code.line,
+      unit,
+      decorators: [],
+      ...(owner && { owner }),
+    };
+    const scope = this.#interpreter.scope(fn, { unit, ...(self && { self }) });
+    const given = self?.is === 'instance' ? self.args : [];
+    const state = (owner?.parameters ?? []).reduce(
+      (now, one, i) =>
+        this.bind(
+          one,
+          (given.find((arg) => arg.name === one.name) ?? given.filter((arg) => !arg.name)[i])?.value ??
+            this.#omitted(one, unit, owner, self),
+          now,
+          scope,
+        ),
+      START,
+    );
+    const value = this.#interpreter.evaluate(code, state, scope);
+    this.#making.delete(code);
+    if (self === undefined) this.#constants.set(code, value);
+    return value;
+  }
+}

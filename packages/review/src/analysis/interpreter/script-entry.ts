@@ -1,0 +1,93 @@
+/** Makes up a caller for a script that no traced call runs, so that it can be judged by its own text. */
+import type { NamedScript } from '../../inventory/scripts.ts';
+import type { Code, Fn } from '../../syntax/code.ts';
+import { call } from '../../syntax/common.ts';
+import { parse } from '../../syntax/parse.ts';
+import { words } from '../../vocabulary.ts';
+import { scriptOf } from '../redis/script.ts';
+import type { Names } from './names.ts';
+
+/** The words that tell the scripts of one lock apart. The others tell it from other locks. */
+const ROLE =
+  /\b(try|acquire|obtain|take|enter|claim|reserve|release|leave|exit|free|renew|extend|refresh|heartbeat|clean(up)?|prune|(un ?)?lock|scripts?|lua|redis|src|source)\b/g;
+
+export const withoutRole = (names: string): string => words(names.replace(ROLE, ''));
+
+/** The scripts with the same subject are assumed to get the same keys. */
+export const subjectOf = ({ group, holder, name }: NamedScript): string =>
+  `${group} ${withoutRole(words(holder, name))}`;
+
+/** The made-up keys identify a lock across files, although they have no literal part. */
+export const isScriptKey = (key: string): boolean => /^\{\d+ KEYS\[\d+\]\}$/.test(key);
+
+/**
+ * @param line where its findings are reported
+ * @param subject a number for its `subjectOf`
+ */
+export function scriptEntry(
+  script: NamedScript,
+  line: number,
+  subject: number,
+  names: Names,
+): Fn | undefined {
+  const { file, name, holder } = script;
+  const source = sourceOf(script, names);
+  if (source === undefined || !/\breturn\b/.test(source)) return undefined;
+  const { unit, unparsed } = parse(file, 'lua', source.replace(/@(\w+)/g, 'ARGV.$1'));
+  // It may be a part of a script, which lacks the expiry.
+  if (unparsed.length > 0) return undefined;
+  const symbol = (text: string): Code => ({ is: 'name', name: text, line });
+  const list = (table: string, item: (n: number) => Code): Code => {
+    const indexes = [...source.matchAll(new RegExp(`${table}\\[(\\d\\d?)\\]`, 'g'))].map(([, n]) =>
+      Number(n),
+    );
+    return {
+      is: 'list',
+      items: Array.from({ length: Math.max(1, ...indexes) }, (_, i) => item(i + 1)),
+      line,
+    };
+  };
+  const operands: Code[] = [
+    { is: 'constant', value: source, line },
+    list('KEYS', (n) => symbol(`${subject} KEYS[${n}]`)),
+    list('ARGV', (n) => (isTime(source, n) ? call(undefined, 'now', [], line) : symbol(`ARGV[${n}]`))),
+  ];
+  return {
+    name,
+    parameters: [],
+    body: call(
+      undefined,
+      'eval',
+      operands.map((value) => ({ value })),
+      line,
+    ),
+    line,
+    unit,
+    decorators: [],
+    owner: {
+      name: holder,
+      line,
+      path: [],
+      parents: [],
+      mixins: [],
+      parameters: [],
+      fields: new Map(),
+      types: new Map(),
+      settings: new Set(),
+      methods: new Map(),
+    },
+  };
+}
+
+function sourceOf({ literals, embedded }: NamedScript, names: Names): string | undefined {
+  return embedded === undefined || embedded.code.is === 'list'
+    ? literals.join('\n')
+    : scriptOf(names.constant(embedded.code, embedded.unit))?.source;
+}
+
+/** The script calls this argument `now`, or removes the scores up to it, so it is the caller's time. */
+function isTime(source: string, n: number): boolean {
+  const argument = `(tonumber\\(\\s*)?ARGV\\[${n}\\]`;
+  const forms = [`\\b(now\\w*|current_?time\\w*)\\s*=\\s*`, `zremrangebyscore['"]\\s*,[^,]+,[^,]+,\\s*`];
+  return forms.some((form) => new RegExp(form + argument, 'i').test(source));
+}

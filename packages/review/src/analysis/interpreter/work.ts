@@ -1,0 +1,70 @@
+/** An opaque call, which may be the protected work. */
+import type { Code } from '../../syntax/code.ts';
+import { isLogging } from '../values/builtins.ts';
+import type { Outcome } from '../values/outcome.ts';
+import type { Scope, State } from '../values/scope.ts';
+import { type Arg, identity, plain, unknown, type Value } from '../values/value.ts';
+import type { Interpreter } from './interpreter.ts';
+import { invokeValue } from './invoke.ts';
+import { afterTimer } from './promises.ts';
+
+export const CALLBACK = /^(cb|callback|done|next|fn|reject)$/;
+const BESIDE =
+  /^(setInterval|schedule\w*|Timer|Thread|start_new_thread|submit|runAsync|AfterFunc|execute_async|every|launch|async|TimerTask|StartNew|Run|new_thread|fixedRateTimer)$/;
+
+/** Records the work. Callbacks passed to the call may run during it. */
+export function runWork(
+  interpreter: Interpreter,
+  call: Code & { readonly is: 'call' },
+  of: Value | undefined,
+  args: readonly Arg[],
+  state: State,
+  scope: Scope,
+): Outcome[] {
+  const { name, line } = call;
+  const result = unknown(
+    `${of ? `${identity(of)}.` : ''}${name}(${args.map(({ value }) => identity(value)).join()})`,
+  );
+  if (
+    scope.unit.language === 'go' &&
+    /^\{(errors|fmt)\}$/.test(identity(of ?? result)) &&
+    /^(New|Errorf|Wrapf?)$/.test(name)
+  )
+    return [{ how: 'on', value: { is: 'error' }, state }];
+  if (isLogging(name, of)) return [{ how: 'on', value: result, state }];
+  const used = [of, ...args.map(({ value }) => value)]
+    .map((one) => one && plain(one))
+    .find((one) => one?.is === 'stored');
+  let next = interpreter.note(state, scope, line, 'work', '', {
+    name,
+    args,
+    reportsError: args[0]?.value.is === 'error' && CALLBACK.test(name),
+  });
+  if (used?.is === 'stored') next = interpreter.note(next, scope, line, 'look', used.key);
+  interpreter.tries.mayThrow(next);
+  const functions = args.map(({ value }) => value).filter((one) => one.is === 'function');
+  // Taint: what is computed from a stored value or from the reply to an acquire stands for it.
+  const tainted =
+    used ?? (of?.is === 'reply' ? of : args[0]?.value.is === 'reply' ? args[0].value : undefined);
+  if (functions.length === 0) return [{ how: 'on', value: tainted ?? result, state: next }];
+  // Handlers run independently of each other, so each is an entry point of its own.
+  if (
+    /^(on|once|addListener|mutation|query|catchAsync|asyncHandler)$/.test(name) ||
+    scope.fn.body === scope.unit.top
+  )
+    return [{ how: 'on', value: result, state: next }];
+  const run = (from: State) =>
+    functions.reduce<Outcome[]>(
+      (before, fn) =>
+        before.flatMap((one) =>
+          one.how === 'on' ? invokeValue(interpreter, fn, [], one.state, scope, line) : [one],
+        ),
+      [{ how: 'on', value: result, state: from }],
+    );
+  if (name === 'setTimeout')
+    return interpreter
+      .aside(interpreter.note(next, scope, line, 'wait', ''), run)
+      .map((one) => ({ ...one, value: result, state: afterTimer(next, one.state) }));
+  if (BESIDE.test(name)) return interpreter.aside(next, run).map((one) => ({ ...one, value: result }));
+  return run(next);
+}

@@ -1,0 +1,211 @@
+/** What a condition says about a lock, on each branch. */
+import { DURATION, OFF } from '../../vocabulary.ts';
+import { contains, identity, plain, same, truth, type Value } from './value.ts';
+
+export interface Branch {
+  readonly yes: boolean;
+  /** A fact to record about the lock's owner or TTL. */
+  readonly event?: {
+    readonly what: 'compare' | 'clock' | 'remaining' | 'limit' | 'present' | 'absent' | 'offline';
+    readonly key: string;
+  } & Readonly<Record<string, unknown>>;
+  /** Identifies the condition, so that repeating it gives the same outcome. */
+  readonly fact?: { readonly name: string; readonly holds: boolean };
+  /** On this branch, Redis did not reply. */
+  readonly failed?: boolean;
+}
+
+const both = (more: (yes: boolean) => Omit<Branch, 'yes'> = () => ({})): Branch[] =>
+  [true, false].map((yes) => ({ yes, ...more(yes) }));
+
+/** `if (value)` */
+export function decide(given: Value): readonly Branch[] {
+  const value = plain(given);
+  if (value.is === 'error') return [{ yes: true, failed: !value.nil }];
+  const known = truth(value);
+  if (known !== undefined) return [{ yes: known }];
+  if (value.is === 'remaining')
+    return both((yes) => ({
+      event: {
+        what: 'remaining',
+        key: value.key,
+        never: !yes && !value.nullWithoutExpiry,
+        endless: !yes && value.nullWithoutExpiry,
+      },
+    }));
+  if (value.is === 'stored') return both((yes) => existence(value, yes));
+  if (value.is === 'unknown') return assume(value.name);
+  return both();
+}
+
+/** A hash field that exists identifies the holder of a reentrant lock. */
+function existence({ key, exists }: Value & { is: 'stored' }, yes: boolean): Omit<Branch, 'yes'> {
+  return {
+    event:
+      exists === 'field' ? { what: 'compare', key, same: yes } : { what: yes ? 'present' : 'absent', key },
+  };
+}
+
+const ONLINE =
+  /(redis|client)[\w.{}()]*(ready|open|available|healthy)(\(\))?$|(?<!dis)connected(\(\))?$|status\} = ready$/i;
+
+function assume(name: string): Branch[] {
+  return both((yes) => ({
+    fact: { name, holds: yes },
+    ...(!yes && ONLINE.test(name) && { event: { what: 'offline', key: '' } }),
+  }));
+}
+
+const OPPOSITE: Readonly<Record<string, string>> = { '<': '>', '>': '<', '<=': '>=', '>=': '<=' };
+
+/** Returns `undefined` if it is not a comparison. */
+export function compare(op: string, left: Value, right: Value): readonly Branch[] | undefined {
+  if (!/^(==|!=|<|>|<=|>=|in|not in|=~|instanceof)$/.test(op)) return undefined;
+  const [a, b] = [plain(left), plain(right)];
+  const isEqual = op === '==';
+  const equality = isEqual || op === '!=';
+
+  const error = [left, right].find((one) => one.is === 'error');
+  if (error?.is === 'error' && equality) return forOperator(op, [errorIs(error, error === left ? b : a)]);
+  const all: Value = { is: 'text', parts: [a, b] };
+  const stored = storedIn(all);
+  const [read, operand] = a.is === 'stored' ? [a, b] : [b, a];
+  const isOff = operand.is === 'constant' && OFF.test(String(operand.value ?? ''));
+  if (read.is === 'stored' && operand.is === 'constant' && (read.exists || (equality && isOff))) {
+    const whenPresent = equality ? isOff !== isEqual : op.startsWith(read === a ? '>' : '<');
+    return both((yes) => existence(read, yes === whenPresent));
+  }
+  const ordering = op in OPPOSITE;
+  // A token may contain the time. Only an ordering lets the clock decide.
+  if (stored !== undefined && ordering && contains(all, 'clock'))
+    return both(() => ({ event: { what: 'clock', key: stored } }));
+  if (stored !== undefined && ordering)
+    return both((yes) => ({
+      event: {
+        what: 'limit',
+        key: stored,
+        same: yes,
+        above: isAbove(op, a, b, yes),
+        withZero: isWithZero(a, b),
+      },
+    }));
+  const [timed, limit] = a.is === 'remaining' ? [a, b] : [b, a];
+  if (timed.is === 'remaining') return remaining(timed, timed === a ? op : (OPPOSITE[op] ?? op), limit);
+  if (contains(all, 'count')) return compareCount(op, a, b);
+  if (!equality) return compareOrder(op, a, b);
+  const known = same(a, b);
+  if (known !== undefined) return forOperator(op, [{ yes: known }]);
+  if (stored !== undefined) {
+    if (operand.is === 'constant' && !operand.value) return forOperator(op, both());
+    return forOperator(
+      op,
+      both((yes) => ({ event: { what: 'compare', key: stored, same: yes } })),
+    );
+  }
+  return forOperator(op, assume(`${identity(a)} = ${identity(b)}`));
+}
+
+/** Takes the branches of `==`, and swaps them for `!=`. */
+function forOperator(op: string, ifEqual: readonly Branch[]): readonly Branch[] {
+  return op === '==' ? ifEqual : ifEqual.map((one) => ({ ...one, yes: !one.yes }));
+}
+
+const isWithZero = (...operands: readonly Value[]): boolean =>
+  operands.some((one) => number(one) === 0) && !operands.some((one) => 'subtracted' in one);
+
+/** One operand contains a count that Redis has returned. */
+function compareCount(op: string, a: Value, b: Value): readonly Branch[] {
+  const counted = [a, b]
+    .flatMap((one) => (one.is === 'text' ? one.parts : [one]))
+    .find(({ is }) => is === 'count');
+  const first = [a, b].some((one) => one.is === 'constant' && one.value === 1) && /^[=!]=$/.test(op);
+  if (counted?.is === 'count' && !first)
+    return both((yes) => ({
+      event: {
+        what: 'limit',
+        key: counted.key,
+        same: yes,
+        taken: isTaken(op, a, b, yes),
+        above: isAbove(op, a, b, yes),
+        withZero: isWithZero(a, b),
+      },
+    }));
+  // INCR replies 1 if the key did not exist.
+  return counted?.is === 'count'
+    ? forOperator(
+        op,
+        both((yes) => existence({ is: 'stored', key: counted.key }, !yes)),
+      )
+    : both();
+}
+
+/** An ordering or a membership test that says nothing about a key. */
+function compareOrder(op: string, a: Value, b: Value): readonly Branch[] {
+  if (op === 'in' && b.is === 'list' && b.items.length > 0)
+    return [{ yes: truth(a) ?? true }, ...(truth(a) === undefined ? [{ yes: false }] : [])];
+  const [x, y] = [number(a), number(b)];
+  // `ttl > 0` says the same as `if (ttl)`.
+  if (a.is === 'unknown' && DURATION.test(a.name) && /^(> 0|<= 0|>= 1|< 1)$/.test(`${op} ${y}`))
+    return assume(a.name).map((one) => ({ ...one, yes: one.yes === op.startsWith('>') }));
+  if (x === undefined || y === undefined) return both();
+  return [
+    { yes: op === '<' ? x < y : op === '>' ? x > y : op === '<=' ? x <= y : op === '>=' ? x >= y : true },
+  ];
+}
+
+/**
+ * For `count > 1` and its equivalents: whether this branch is the one on which another process came first.
+ */
+function isTaken(op: string, a: Value, b: Value, yes: boolean): boolean | undefined {
+  const test = a.is === 'count' ? `${op} ${number(b)}` : `${OPPOSITE[op]} ${number(a)}`;
+  if (test === '> 1' || test === '>= 2') return yes;
+  return test === '<= 1' || test === '< 2' ? !yes : undefined;
+}
+
+/** Whether this is the branch for a high count, if that can be told. */
+function isAbove(op: string, a: Value, b: Value, yes: boolean): boolean | undefined {
+  const [count, bound] = a.is === 'count' || (a.is === 'stored' && b.is !== 'count') ? [a, b] : [b, a];
+  if (count.is !== 'count' && count.is !== 'stored') return undefined;
+  if (op in OPPOSITE) return op.startsWith(count === a ? '>' : '<') === (count.subtracted ? !yes : yes);
+  return op === (yes ? '==' : '!=') && truth(bound) !== false ? true : undefined;
+}
+
+function errorIs(error: Value & { is: 'error' }, other: Value): Branch {
+  const isNil = other.is === 'unknown' && /nil$/i.test(other.name);
+  if (isNil) return { yes: error.nil === true };
+  // The error is present, so it equals nothing else that it may be compared with.
+  return { yes: false, failed: !error.nil };
+}
+
+/** Interprets `ttl == -1`, `ttl < 0` and `ttl == 0`. TTL returns -1 for a key without expiry. */
+function remaining(value: Value & { is: 'remaining' }, op: string, limit: Value): readonly Branch[] {
+  const number = limit.is === 'constant' ? limit.value : undefined;
+  const holds = (ttl: number | null): boolean => {
+    if (number === null || ttl === null) return (ttl === number) === (op === '==');
+    const n = Number(number);
+    if (op === '==' || op === '!=') return (ttl === n) === (op === '==');
+    return op === '<' ? ttl < n : op === '>' ? ttl > n : op === '<=' ? ttl <= n : ttl >= n;
+  };
+  if (number === undefined) return both();
+  const [endless, running] = [holds(value.nullWithoutExpiry ? null : -1), holds(10)];
+  return both((yes) => ({
+    event: {
+      what: 'remaining',
+      key: value.key,
+      endless: endless === yes && running !== yes,
+      // This branch is unreachable for a held lock, with or without an expiry.
+      never: endless !== yes && running !== yes && !number,
+    },
+  }));
+}
+
+function storedIn(value: Value): string | undefined {
+  if (value.is === 'stored') return value.key;
+  if (value.is !== 'text') return undefined;
+  return value.parts.map(storedIn).find((key) => key !== undefined);
+}
+
+function number(value: Value): number | undefined {
+  if (value.is === 'reply') return Number(value.yes);
+  return value.is === 'constant' && typeof value.value === 'number' ? value.value : undefined;
+}
