@@ -8,21 +8,21 @@ import { decoratedPaths, tracedDecorators } from './analysis/interpreter/decorat
 import { Interpreter, type Path } from './analysis/interpreter/interpreter.ts';
 import { markSpelledCommands } from './analysis/symbols/spelled-commands.ts';
 import { type Project, SymbolTable } from './analysis/symbols/symbols.ts';
+import { candidatesIn, scriptCandidate, textCandidates } from './candidates/candidates.ts';
+import { scriptsIn } from './candidates/scripts.ts';
 import { isTestFunction } from './files/context.ts';
 import type { Source } from './files/load.ts';
-import { candidatesIn, scriptCandidate, textCandidates } from './inventory/candidates.ts';
 import { withEndlessFlags } from './inventory/flags.ts';
 import { indirectCandidates } from './inventory/indirect.ts';
 import { withCandidates } from './inventory/inventory.ts';
-import { scriptsIn } from './inventory/scripts.ts';
 import { Sites } from './inventory/sites.ts';
 import { hasUncheckedCall } from './inventory/unchecked-calls.ts';
 import { unreadScripts } from './inventory/unread-scripts.ts';
 import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { withMisreadReply } from './rules/misread-reply.ts';
+import { judgeUnsentScripts, withUntiedCommands } from './rules/untied.ts';
 import type { Fn } from './syntax/code.ts';
-import { judgeUnsentScripts, withUntiedCommands } from './untied.ts';
 
 /** `onUnit` is called before each file is analysed. */
 export function review(project: Project, sources: readonly Source[], onUnit: () => void): Verdict[] {

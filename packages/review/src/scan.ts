@@ -1,15 +1,14 @@
 /** Reviews files together, and turns the verdicts into findings and an inventory. */
 
+import { diagramCommand } from './diagram-command.ts';
 import { findFiles } from './files/find.ts';
 import { mayUseFrameworkCache } from './files/framework.ts';
 import type { Unlisted } from './files/list.ts';
 import { load, type Source } from './files/load.ts';
 import type { Skipped } from './files/read.ts';
-import { silenceOf } from './files/silence.ts';
 import type { DetailedFinding, InventoryEntry } from './finding.ts';
 import { readableKey } from './inventory/keys.ts';
 import { groupBy } from './multimap.ts';
-import { diagramCommand } from './report/hint.ts';
 import { review } from './review.ts';
 import { clientOf } from './rules/detect-client.ts';
 import type { Confidence } from './rules/fault.ts';
@@ -18,7 +17,8 @@ import type { Verdict } from './rules/judge.ts';
 import type { Violation } from './rules/rule.ts';
 import { RULES } from './rules/rules.ts';
 import { ttlOf } from './rules/ttl.ts';
-import { commentsOnEntry, commentsOnUnread, type DoubtComment } from './silenced-doubts.ts';
+import { silenceOf } from './silence/comments.ts';
+import { commentsOnEntry, commentsOnUnread, type DoubtComment } from './silence/doubts.ts';
 import { REDIS } from './vocabulary.ts';
 
 export interface Scan {

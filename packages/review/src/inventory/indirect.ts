@@ -3,9 +3,9 @@
  * one value.
  */
 import { basename } from 'node:path';
+import type { Candidate } from '../candidates/candidates.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { ACQUIRE, LOCK, LOCK_KEY, REDIS, SEMAPHORE, words } from '../vocabulary.ts';
-import type { Candidate } from './candidates.ts';
 import { literalOf } from './keys.ts';
 import { isRemoval, type Site, type Sites } from './sites.ts';
 

@@ -3,10 +3,10 @@
  * listed.
  */
 
+import type { Candidate } from '../candidates/candidates.ts';
 import { groupBy, push } from '../multimap.ts';
 import type { Verdict } from '../rules/judge.ts';
 import { ACQUIRE, LOCK, SEMAPHORE, words } from '../vocabulary.ts';
-import type { Candidate } from './candidates.ts';
 import { isWrapper } from './indirect.ts';
 import type { Site, Sites } from './sites.ts';
 import { type Evidence, evidenceOf, possible, priorityOf, triage } from './triage.ts';

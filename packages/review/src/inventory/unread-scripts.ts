@@ -1,11 +1,11 @@
 /** Calls that load or run a script whose text was not found. It may be a lock, so they forbid an all-clear. */
 
 import type { SymbolTable } from '../analysis/symbols/symbols.ts';
+import type { Candidate } from '../candidates/candidates.ts';
 import type { Code } from '../syntax/code.ts';
 import { LUA } from '../syntax/verbs.ts';
 import { namesIn, parts } from '../syntax/walk.ts';
 import { REDIS } from '../vocabulary.ts';
-import type { Candidate } from './candidates.ts';
 import type { Site, Sites } from './sites.ts';
 
 const SCRIPT_CALL =

@@ -1,7 +1,7 @@
 /** The places that make a review inconclusive, each with what to check. Every format lists these. */
 import type { InventoryEntry } from '../finding.ts';
+import { isUntiedNote } from '../rules/untied.ts';
 import type { Scan } from '../scan.ts';
-import { isUntiedNote } from '../untied.ts';
 import { isEndless, openNotes, openTimeouts, ranked } from './summary.ts';
 import { unreadPlaces } from './unread.ts';
 

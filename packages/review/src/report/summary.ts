@@ -3,7 +3,7 @@
 import type { InventoryEntry } from '../finding.ts';
 import { ENDLESS_FLAG } from '../inventory/flags.ts';
 import type { Scan } from '../scan.ts';
-import { isSilenced } from '../silenced-doubts.ts';
+import { isSilenced } from '../silence/doubts.ts';
 import { bugsOf } from './bugs.ts';
 import { unreadFiles, unreadFolders } from './unread.ts';
 

@@ -1,6 +1,6 @@
 /** Source code that may hold a lock, but was not read. Generated and binary files are not source code. */
 import type { Scan } from '../scan.ts';
-import { isSilenced } from '../silenced-doubts.ts';
+import { isSilenced } from '../silence/doubts.ts';
 
 interface UnreadPlace {
   readonly file: string;

@@ -1,8 +1,8 @@
 /** node-redis drops SET options in another client's syntax without an error, and sends a plain SET. */
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import type { Candidate } from '../candidates/candidates.ts';
 import type { Source } from '../files/load.ts';
-import type { Candidate } from '../inventory/candidates.ts';
 import type { Call, Code, SpelledCommand } from '../syntax/code.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { CLIENTS } from './clients.ts';

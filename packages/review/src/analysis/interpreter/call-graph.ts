@@ -1,6 +1,6 @@
 /** A call graph by name, which selects the entry points and the calls that are worth inlining. */
 
-import type { Candidate } from '../../inventory/candidates.ts';
+import type { Candidate } from '../../candidates/candidates.ts';
 import type { Code, Fn, Unit } from '../../syntax/code.ts';
 import { verbOf, verbOfCall } from '../../syntax/verbs.ts';
 import { bareCalls, keyNameOf, walk } from '../../syntax/walk.ts';

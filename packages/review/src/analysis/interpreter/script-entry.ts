@@ -1,5 +1,5 @@
 /** Makes up a caller for a script that no traced call runs, so that it can be judged by its own text. */
-import type { NamedScript } from '../../inventory/scripts.ts';
+import type { NamedScript } from '../../candidates/scripts.ts';
 import type { Code, Fn } from '../../syntax/code.ts';
 import { call } from '../../syntax/common.ts';
 import { parse } from '../../syntax/parse.ts';

@@ -1,9 +1,9 @@
 /** Finds the comments that silence a note, an unknown timeout, a possible lock, or code that was not read. */
-import { readSource } from './files/read.ts';
-import { type DoubtName, silenceOf } from './files/silence.ts';
-import type { InventoryEntry } from './finding.ts';
-import { ERROR_NOTES } from './rules/after-error.ts';
-import type { Fault } from './rules/fault.ts';
+import { readSource } from '../files/read.ts';
+import type { InventoryEntry } from '../finding.ts';
+import { ERROR_NOTES } from '../rules/after-error.ts';
+import type { Fault } from '../rules/fault.ts';
+import { type DoubtName, silenceOf } from './comments.ts';
 
 export interface DoubtComment {
   readonly name: DoubtName;

@@ -9,7 +9,7 @@ import { keyNameOf, namesIn, walk } from '../syntax/walk.ts';
 import type { Timeout } from '../timeout.ts';
 import { ACTIVE, BUSY, LOCK, REDIS, words } from '../vocabulary.ts';
 
-/** See also `indirect.ts` and `unread-scripts.ts`. */
+/** See also `indirect.ts` and `unread-scripts.ts` in `inventory/`. */
 export type Pattern =
   | 'set-nx'
   | 'check-then-set'

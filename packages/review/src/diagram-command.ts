@@ -1,6 +1,6 @@
 /** The command that a report suggests for seeing how its bugs fail. */
 import { isAbsolute, relative } from 'node:path';
-import { PROGRAM } from '../own-files.ts';
+import { PROGRAM } from './own-files.ts';
 
 /**
  * It names the program by its path: `holdfast` may not be on the PATH, and `npx` would fetch a missing

@@ -1,15 +1,15 @@
 /** Locks that no call ties to a Redis client. They are judged by their text, and never get an all-clear. */
 import { basename } from 'node:path';
-import type { Interpreter, Path } from './analysis/interpreter/interpreter.ts';
-import { scriptEntry, subjectOf, withoutRole } from './analysis/interpreter/script-entry.ts';
-import { scriptCandidate } from './inventory/candidates.ts';
-import type { NamedScript } from './inventory/scripts.ts';
-import { groupBy } from './multimap.ts';
-import type { Fault } from './rules/fault.ts';
-import { judge, type Verdict } from './rules/judge.ts';
-import { isChange } from './rules/permit-use.ts';
-import type { Violation } from './rules/rule.ts';
-import { LOCK_KEY, NOT_A_LOCK, SEMAPHORE, words } from './vocabulary.ts';
+import type { Interpreter, Path } from '../analysis/interpreter/interpreter.ts';
+import { scriptEntry, subjectOf, withoutRole } from '../analysis/interpreter/script-entry.ts';
+import { scriptCandidate } from '../candidates/candidates.ts';
+import type { NamedScript } from '../candidates/scripts.ts';
+import { groupBy } from '../multimap.ts';
+import { LOCK_KEY, NOT_A_LOCK, SEMAPHORE, words } from '../vocabulary.ts';
+import type { Fault } from './fault.ts';
+import { judge, type Verdict } from './judge.ts';
+import { isChange } from './permit-use.ts';
+import type { Violation } from './rule.ts';
 
 const COMMAND_NOTE = 'it was judged by its arguments alone, since the call could not be traced to a client';
 const SCRIPT_NOTE = 'it was judged by its script alone, since no call that runs the script was found';
