@@ -20,8 +20,8 @@ import { hasUncheckedCall } from './inventory/unchecked-calls.ts';
 import { unreadScripts } from './inventory/unread-scripts.ts';
 import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
+import { judgeUnsentScripts, withCommandsJudgedByText } from './rules/judge-by-text.ts';
 import { withMisreadReply } from './rules/misread-reply.ts';
-import { judgeUnsentScripts, withUntiedCommands } from './rules/untied.ts';
 import type { Fn } from './syntax/code.ts';
 
 /** `onUnit` is called before each file is analysed. */
@@ -75,7 +75,7 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     (fn, frames) => hasUncheckedCall(units, fn, frames),
   ).map((one) => withMisreadReply(withIgnoredOptions(one, candidates, sources), sources));
   const verdicts = [
-    ...withUntiedCommands(judged, interpreter.untiedCalls),
+    ...withCommandsJudgedByText(judged, interpreter.callsWithoutClient),
     // An interpreter of their own, so that they do not count as sent.
     ...judgeUnsentScripts(
       scriptsIn(units, luaFiles),

@@ -146,8 +146,8 @@ function silenceFor(found: Violation, byPath: ReadonlyMap<string, Source>): Retu
 
 /** A comment that silences a possible lock outweighs a verdict that rests on the text alone. */
 function unlessDisowned(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
-  const { isUntied, file, line, note = '', ...rest } = verdict;
-  if (!isUntied || !silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, 'possible-lock')?.reason)
+  const { isJudgedByText, file, line, note = '', ...rest } = verdict;
+  if (!isJudgedByText || !silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, 'possible-lock')?.reason)
     return verdict;
   return {
     ...rest,

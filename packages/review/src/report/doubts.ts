@@ -1,6 +1,6 @@
 /** The places that make a review inconclusive, each with what to check. Every format lists these. */
 import type { InventoryEntry } from '../finding.ts';
-import { isUntiedNote } from '../rules/untied.ts';
+import { isTextOnlyNote } from '../rules/judge-by-text.ts';
 import type { Scan } from '../scan.ts';
 import { isEndless, openNotes, openTimeouts, ranked } from './summary.ts';
 import { unreadPlaces } from './unread.ts';
@@ -24,7 +24,8 @@ const CHECKS = {
   possible: 'Check whether it is a lock, and if so, that it expires and that only its holder releases it.',
 };
 
-const UNTIED_CHECK = 'Check that it reaches Redis as it is written, and that its callers act on the reply.';
+const TEXT_ONLY_CHECK =
+  'Check that it reaches Redis as it is written, and that its callers act on the reply.';
 
 export function doubtsOf(scan: Scan): Doubt[] {
   const { inventory, inTests } = scan;
@@ -35,7 +36,7 @@ export function doubtsOf(scan: Scan): Doubt[] {
     reason,
     check:
       (kind === 'timeout' && entry.check) ||
-      (kind === 'note' && isUntiedNote(reason) ? UNTIED_CHECK : CHECKS[kind]),
+      (kind === 'note' && isTextOnlyNote(reason) ? TEXT_ONLY_CHECK : CHECKS[kind]),
     entry,
   });
   const possible = ranked(

@@ -34,7 +34,7 @@ export type Verdict = Classification & {
   /** What to check, if a client's quirk makes the timeout unknown. */
   readonly check?: string | undefined;
   /** No call ties it to a client, so it would otherwise be a possible lock. */
-  readonly isUntied?: true;
+  readonly isJudgedByText?: true;
   /** For a possible lock. */
   readonly priority?: Priority;
   readonly expiry?: Expiry | undefined;

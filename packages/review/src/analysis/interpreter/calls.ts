@@ -1,15 +1,15 @@
 /**
  * Evaluates a call. It may run a function in the reviewed files (`invoke.ts`), send a command (`send.ts`),
  * use a library's lock (`library-lock.ts`), or be a standard library call (`language-call.ts`). Anything else
- * counts as work (`work.ts`).
+ * counts as work (`opaque-call.ts`).
  */
 
 import type { Call, Code } from '../../syntax/code.ts';
 import { callOf } from '../../syntax/common.ts';
 import { keyNameOf } from '../../syntax/walk.ts';
 import { type Command, commandOf } from '../redis/command.ts';
-import { groupOf, isEnd } from '../redis/group.ts';
 import { libraryLockOf } from '../redis/library.ts';
+import { groupOf, isEnd } from '../redis/pipeline.ts';
 import { type Script, scriptArguments, scriptOf } from '../redis/script.ts';
 import { sendsAsWritten } from '../redis/sends-as-written.ts';
 import { type Callee, resolveCallee } from '../symbols/callee.ts';
@@ -18,19 +18,19 @@ import { commandWords, forwardedCommand } from '../symbols/forwarders.ts';
 import { storeOf } from '../symbols/other-store.ts';
 import { familyOf } from '../symbols/symbols.ts';
 import { mentionsOption } from '../symbols/verbatim.ts';
-import { amountAfter, checked, weakest, withAmount } from '../values/amount.ts';
+import { amountAfter, checked, weakest, withAmount } from '../values/expiry-amount.ts';
+import { originAfter, riskiest, withOrigin } from '../values/expiry-origin.ts';
 import { entry } from '../values/operators.ts';
-import { originAfter, riskiest, withOrigin } from '../values/origin.ts';
 import type { Outcome } from '../values/outcome.ts';
 import type { Scope, State } from '../values/scope.ts';
 import { NO_EVENTS } from '../values/scope.ts';
 import { type Arg, identity, NULL, TRUE, text, truth, unknown, type Value } from '../values/value.ts';
+import { markedLanguageCall } from './exits-after-error.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invoke, invokeValue } from './invoke.ts';
 import { useLibraryLock } from './library-lock.ts';
+import { CALLBACK } from './opaque-call.ts';
 import { asCatch, settle } from './promises.ts';
-import { markedLanguageCall } from './stops.ts';
-import { CALLBACK } from './work.ts';
 
 const RUNS =
   /^(eval\w*|run|runro|do|call|execute\w*|scriptevaluate\w*|\(\)|invoke|exec|evaluate\w*|command|(run|exec|call)_?(script|lua)\w*|scriptrun\w*|send_?command)$/i;
@@ -143,7 +143,7 @@ function spelledCall(invocation: Invocation, held: Value | undefined): Attempt {
   if (!sendsAsWritten(call, scope.fn)) return undefined;
   const command = commandOf('call', undefined, commandWords(args, { takesRest: !fn }), scope.unit.language);
   if (command === undefined) return undefined;
-  interpreter.untiedCalls.add(`${scope.unit.path}:${call.line}`);
+  interpreter.callsWithoutClient.add(`${scope.unit.path}:${call.line}`);
   return send(invocation, command);
 }
 

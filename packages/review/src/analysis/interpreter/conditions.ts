@@ -1,8 +1,8 @@
 /** Conditions and operators. Each possible outcome forks the path. */
 
 import type { Code } from '../../syntax/code.ts';
-import { withAmount, withDefault } from '../values/amount.ts';
 import { type Branch, compare, decide } from '../values/branches.ts';
+import { withAmount, withDefault } from '../values/expiry-amount.ts';
 import { computed } from '../values/operators.ts';
 import type { Outcome } from '../values/outcome.ts';
 import { answered, type Scope, type State, set } from '../values/scope.ts';

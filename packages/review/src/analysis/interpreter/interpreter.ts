@@ -6,9 +6,9 @@
 import type { Call, Code, Fn, Unit } from '../../syntax/code.ts';
 import { LOCK, words } from '../../vocabulary.ts';
 import type { SymbolTable } from '../symbols/symbols.ts';
-import { checked } from '../values/amount.ts';
-import { either } from '../values/either.ts';
 import type { Event, Place } from '../values/event.ts';
+import { checked } from '../values/expiry-amount.ts';
+import { mergeValues } from '../values/merge.ts';
 import { joined, part } from '../values/operators.ts';
 import { mergePaths, type Outcome } from '../values/outcome.ts';
 import { events, note, type Scope, START, type State } from '../values/scope.ts';
@@ -18,12 +18,12 @@ import { using, yields } from './blocks.ts';
 import type { CallGraph } from './call-graph.ts';
 import { call } from './calls.ts';
 import { binary, test } from './conditions.ts';
+import { asserted, withUseOf } from './exits-after-error.ts';
 import { invoke } from './invoke.ts';
 import { runLoop } from './loop.ts';
 import { Names } from './names.ts';
 import { afterStatement } from './promises.ts';
 import { Sender } from './send.ts';
-import { asserted, withUseOf } from './stops.ts';
 import { successAfterError, Tries } from './tries.ts';
 
 /** One path through a function, from its call to its end. */
@@ -61,7 +61,7 @@ export class Interpreter {
   /** The calls that look like commands, but go to a store other than Redis. */
   readonly otherStoreCalls: Set<Call> = new Set();
   /** `file:line` of the commands that were read from a call that does not lead to a client. */
-  readonly untiedCalls = new Set<string>();
+  readonly callsWithoutClient = new Set<string>();
   /** How each entry point was started. */
   readonly #starts = new Map<Fn, readonly [Scope, State]>();
   #steps = 0;
@@ -329,7 +329,7 @@ export class Interpreter {
       .isolated(() => this.run(code, state, scope))
       .filter(({ how }) => how === 'on')
       .map((one) => checked(one.value, one.state));
-    const value = either(values, values.length > 0 ? `line ${code.line}` : 'value');
+    const value = mergeValues(values, values.length > 0 ? `line ${code.line}` : 'value');
     this.#steps = steps;
     return value;
   }

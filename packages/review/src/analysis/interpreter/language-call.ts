@@ -10,8 +10,8 @@ import { decided } from './conditions.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import { withMissingClient } from './missing-client.ts';
+import { runWork } from './opaque-call.ts';
 import { runExecutor, settle, withLateRejection } from './promises.ts';
-import { runWork } from './work.ts';
 
 const WAITS =
   /^(u?sleep|nanosleep|delay|wait|pause|backoff|setTimeout|Sleep|After|sleepUninterruptibly|parkNanos|SpinWait)(Async|For)?$/i;

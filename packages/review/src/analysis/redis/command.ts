@@ -3,8 +3,8 @@
 import type { Language } from '../../syntax/code.ts';
 import { springVerbOf, verbOf } from '../../syntax/verbs.ts';
 import type { Timeout } from '../../timeout.ts';
-import { type Endless, timeoutFrom } from '../values/amount.ts';
 import { isLocalCollection } from '../values/collection.ts';
+import { type Endless, timeoutFrom } from '../values/expiry-amount.ts';
 import { entry } from '../values/operators.ts';
 import { type Arg, identity, NULL, plain, unknown, type Value } from '../values/value.ts';
 

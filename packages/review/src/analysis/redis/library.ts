@@ -4,7 +4,7 @@
 
 import type { Language } from '../../syntax/code.ts';
 import type { Timeout } from '../../timeout.ts';
-import { timeoutFrom } from '../values/amount.ts';
+import { timeoutFrom } from '../values/expiry-amount.ts';
 import { type Arg, identity, text, type Value } from '../values/value.ts';
 
 export interface LibraryLock {

@@ -1,8 +1,8 @@
 /** Expiries that a client does not send as they are written. Each makes the lock's timeout unknown. */
 import type { Unit } from '../../syntax/code.ts';
 import type { Command } from '../redis/command.ts';
-import { amountOf } from '../values/amount.ts';
-import { originOf } from '../values/origin.ts';
+import { amountOf } from '../values/expiry-amount.ts';
+import { originOf } from '../values/expiry-origin.ts';
 import { identity, type Value } from '../values/value.ts';
 import { familyOf, type SymbolTable } from './symbols.ts';
 

@@ -1,8 +1,8 @@
 /** Standard library functions that matter to a lock: random values, clocks, strings and conversions. */
 import type { Language } from '../../syntax/code.ts';
-import { withAmount } from './amount.ts';
 import { COLLECTION } from './collection.ts';
 import { winnerOf } from './deadline.ts';
+import { withAmount } from './expiry-amount.ts';
 import { type Arg, contains, identity, lengthOf, NULL, plain, text, unknown, type Value } from './value.ts';
 
 const RANDOM =

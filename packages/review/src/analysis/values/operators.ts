@@ -1,8 +1,8 @@
 /** Pure operators on abstract values: member access, indexing and addition. */
 
-import { amountAfter, derivedFrom, withAmount } from './amount.ts';
 import { filled } from './builtins.ts';
-import { withOrigin } from './origin.ts';
+import { amountAfter, derivedFrom, withAmount } from './expiry-amount.ts';
+import { withOrigin } from './expiry-origin.ts';
 import {
   contains,
   FALSE,

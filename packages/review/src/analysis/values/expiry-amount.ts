@@ -2,7 +2,7 @@
 
 import type { Timeout } from '../../timeout.ts';
 import { DURATION } from '../../vocabulary.ts';
-import { originOf, riskiest, withOrigin } from './origin.ts';
+import { originOf, riskiest, withOrigin } from './expiry-origin.ts';
 import { answered, type State } from './scope.ts';
 import { type Amount, type Arg, FALSE, identity, plain, TRUE, truth, type Value } from './value.ts';
 

@@ -21,21 +21,21 @@ const ASSUMES_NO_CHECK: ReadonlySet<Fault> = new Set([
   'releases-others-lock',
 ]);
 
-export const isUntiedNote = (note: string | undefined): boolean =>
+export const isTextOnlyNote = (note: string | undefined): boolean =>
   note === COMMAND_NOTE || note === SCRIPT_NOTE;
 
 /** If it does not show a lock, its candidate is triaged like any other that was not traced. */
-function untied(verdict: Verdict, note: string): Verdict[] {
-  return verdict.status === 'judged' ? [{ ...verdict, sure: 'likely', note, isUntied: true }] : [];
+function judgedByText(verdict: Verdict, note: string): Verdict[] {
+  return verdict.status === 'judged' ? [{ ...verdict, sure: 'likely', note, isJudgedByText: true }] : [];
 }
 
-/** For `untiedCalls`, see `Interpreter`. */
-export function withUntiedCommands(
+/** For `callsWithoutClient`, see `Interpreter`. */
+export function withCommandsJudgedByText(
   verdicts: readonly Verdict[],
-  untiedCalls: ReadonlySet<string>,
+  callsWithoutClient: ReadonlySet<string>,
 ): Verdict[] {
   return verdicts.flatMap((verdict) =>
-    untiedCalls.has(`${verdict.file}:${verdict.line}`) ? untied(verdict, COMMAND_NOTE) : verdict,
+    callsWithoutClient.has(`${verdict.file}:${verdict.line}`) ? judgedByText(verdict, COMMAND_NOTE) : verdict,
   );
 }
 
@@ -67,7 +67,7 @@ export function judgeUnsentScripts(
     )
       .filter((verdict) => !mayLimitRate(verdict, paths))
       .flatMap((verdict) =>
-        untied(
+        judgedByText(
           {
             ...verdict,
             key: '{…}',

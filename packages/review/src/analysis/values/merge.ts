@@ -1,13 +1,13 @@
 /** One value for a constant or a field that may have several, where the path cannot fork. */
 
-import { weakest, withAmount } from './amount.ts';
 import { isLocalCollection } from './collection.ts';
+import { weakest, withAmount } from './expiry-amount.ts';
+import { riskiest, withOrigin } from './expiry-origin.ts';
 import { entry } from './operators.ts';
-import { riskiest, withOrigin } from './origin.ts';
 import { identity, NULL, truth, unknown, type Value } from './value.ts';
 
 /** It promises no more than each of the values does. `name` is for a result that is unknown. */
-export function either(values: readonly Value[], name: string): Value {
+export function mergeValues(values: readonly Value[], name: string): Value {
   const [first = unknown(name)] = values;
   if (values.every((one) => one.is === 'constant' && identity(one) === identity(first))) return first;
   // A missing client, or a stand-in for it in memory, must not hide the commands of the real one.
@@ -16,7 +16,7 @@ export function either(values: readonly Value[], name: string): Value {
   if (present.length > 1 && present.every((one) => one.is === 'object')) {
     const keys = new Set(present.flatMap(({ entries }) => entries.map(([key]) => key)));
     const all = (key: string): Value[] => present.map((one) => entry(one, key) ?? NULL);
-    return { is: 'object', entries: [...keys].map((key) => [key, either(all(key), key)]) };
+    return { is: 'object', entries: [...keys].map((key) => [key, mergeValues(all(key), key)]) };
   }
   if (!isText(chosen)) {
     const open = present.find(({ is }) => is === 'unknown' || is === 'stored');
