@@ -3,7 +3,6 @@
  * `holdfast`. Both folders are at the same depth, so only here is a path from `import.meta.url` right in both.
  */
 import { fileURLToPath } from 'node:url';
-import type { Language } from './syntax/code.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -11,4 +10,4 @@ export const PROGRAM: string = at('main.js');
 export const DRAWINGS: string = at('../drawings.json');
 
 /** A WebAssembly module, compressed with Brotli by `scripts/build/grammars.mjs`. */
-export const grammarFile = (language: Language): string => at(`../grammars/${language}.wasm.br`);
+export const grammarFile = (language: string): string => at(`../grammars/${language}.wasm.br`);
