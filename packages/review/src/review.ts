@@ -22,6 +22,7 @@ import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { judgeUnsentScripts, withCommandsJudgedByText } from './rules/judge-by-text.ts';
 import { withMisreadReply } from './rules/misread-reply.ts';
+import { Reach } from './rules/reach.ts';
 import type { Fn } from './syntax/code.ts';
 
 /** `onUnit` is called before each file is analysed. */
@@ -36,7 +37,13 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
   const callGraph = new CallGraph(units, symbols, candidates);
   const interpreter = new Interpreter(symbols, callGraph);
   const decorators = tracedDecorators(units, interpreter);
+  const sites = new Sites(units, symbols);
+  const reach = new Reach((fn) => sites.usesOf(fn).map((use) => `${use.fn.unit.path}:${use.line}`));
   const paths: Path[] = [];
+  const record = (found: readonly Path[]): void => {
+    reach.add(found);
+    paths.push(...found.filter(concernsKey));
+  };
   for (const unit of units) {
     onUnit();
     const top: Fn = { name: '', parameters: [], body: unit.top, line: 1, unit, decorators: [] };
@@ -47,9 +54,9 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
         !candidates.some((one) => one.file === unit.path && one.function === fn.name)
       )
         continue;
-      if (callGraph.isEntryPoint(fn)) paths.push(...interpreter.paths(fn).filter(concernsKey));
+      if (callGraph.isEntryPoint(fn)) record(interpreter.paths(fn));
     }
-    paths.push(...decoratedPaths(unit, decorators, interpreter).filter(concernsKey));
+    record(decoratedPaths(unit, decorators, interpreter));
   }
   const textual = sources.flatMap(({ path, text }) => textCandidates(path, text));
   const missed = textual.filter(
@@ -58,7 +65,6 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
         (one) => one.file === file && (one.script !== undefined || Math.abs(one.line - line) <= 2),
       ),
   );
-  const sites = new Sites(units, symbols);
   const { scriptSites } = interpreter.sender;
   const traced = new Set([...scriptSites.values()].flatMap((at) => [...at.keys()]));
   const all = [
@@ -73,6 +79,7 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     paths,
     (entry, keys) => interpreter.pathsInOutage(entry, keys),
     (fn, frames) => hasUncheckedCall(units, fn, frames),
+    reach,
   ).map((one) => withMisreadReply(withIgnoredOptions(one, candidates, sources), sources));
   const verdicts = [
     ...withCommandsJudgedByText(judged, interpreter.callsWithoutClient),

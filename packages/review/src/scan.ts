@@ -68,7 +68,7 @@ export async function scan(
     .flatMap((group) =>
       reviewSources(group, usesDjango, () => progress?.('analysing', analysed++, sources.length)),
     )
-    .map((verdict) => unlessDisowned(verdict, byPath))
+    .map((verdict) => unlessUntaken(unlessDisowned(verdict, byPath), byPath))
     .sort(byLocation);
   progress?.('analysing', sources.length, sources.length);
 
@@ -161,6 +161,25 @@ function unlessDisowned(verdict: Verdict, byPath: ReadonlyMap<string, Source>): 
   };
 }
 
+/**
+ * An acquire without an expiry that no caller reaches is only a possible lock. If a comment silences its
+ * finding, it stays one, so that the comment keeps its effect.
+ */
+function unlessUntaken(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
+  const endless = verdict.isUntaken && verdict.violations.find(({ fault }) => fault === 'no-expiry');
+  if (!endless || silenceFor(endless, byPath)?.reason) return verdict;
+  const { note: _, ...rest } = verdict;
+  return {
+    ...rest,
+    status: 'not-understood',
+    reason: 'it sets no expiry, but is in a branch that no caller in the reviewed files takes',
+    priority: 'high',
+    timeout: 'unknown',
+    violations: [],
+    latent: [],
+  };
+}
+
 /** Whoever silences `no-expiry` ends the lock in another way, so it can change hands after all. */
 function withLatent(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
   const { violations, latent = [] } = verdict;
@@ -183,9 +202,12 @@ function violationsOf(verdicts: readonly Verdict[]): Found[] {
     ),
   );
   return groupBy(all, ({ file, line, fault }) => `${file}:${line} ${fault}`)
-    .map(([first]) => first)
+    .map((same): Found => (same.some(isCertain) ? same[0] : { ...same[0], sure: 'likely' }))
     .sort(byLocation);
 }
+
+const isCertain = ({ sure, isUntraced, verdict }: Found): boolean =>
+  sure === 'certain' && !isUntraced && !verdict.isUntraced;
 
 function byLocation(a: Pick<Violation, 'file' | 'line'>, b: Pick<Violation, 'file' | 'line'>): number {
   return a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1;

@@ -1,4 +1,5 @@
 /** Locks that no call ties to a Redis client. They are judged by their text, and never get an all-clear. */
+
 import { basename } from 'node:path';
 import type { Interpreter, Path } from '../analysis/interpreter/interpreter.ts';
 import { scriptEntry, subjectOf, withoutRole } from '../analysis/interpreter/script-entry.ts';
@@ -9,6 +10,7 @@ import { LOCK_KEY, NOT_A_LOCK, SEMAPHORE, words } from '../vocabulary.ts';
 import type { Fault } from './fault.ts';
 import { judge, type Verdict } from './judge.ts';
 import { isChange } from './permit-use.ts';
+import { Reach } from './reach.ts';
 import type { Violation } from './rule.ts';
 
 const COMMAND_NOTE = 'it was judged by its arguments alone, since the call could not be traced to a client';
@@ -64,6 +66,7 @@ export function judgeUnsentScripts(
       paths,
       () => [],
       () => false,
+      new Reach(() => []),
     )
       .filter((verdict) => !mayLimitRate(verdict, paths))
       .flatMap((verdict) =>

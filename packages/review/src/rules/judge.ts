@@ -14,11 +14,13 @@ import { framesOf, locationId, locationOf } from './location.ts';
 import { isSlot, type Lock, locksOf } from './lock.ts';
 import type { Outage } from './permit-attempts.ts';
 import { isChange } from './permit-use.ts';
+import type { Reach } from './reach.ts';
 import { ignoresRefusal } from './refusal.ts';
 import type { Violation } from './rule.ts';
 import { RULES } from './rules.ts';
 import { type Semaphore, semaphoresOf } from './semaphore.ts';
 import { timeoutOf } from './timeout.ts';
+import { isLockFaultTraced, isLockTraced, isSemaphoreFaultTraced, isSemaphoreTraced } from './traced.ts';
 
 /** How much speaks for a possible lock being one. */
 export type Priority = 'high' | 'medium' | 'low';
@@ -35,6 +37,10 @@ export type Verdict = Classification & {
   readonly check?: string | undefined;
   /** No call ties it to a client, so it would otherwise be a possible lock. */
   readonly isJudgedByText?: true;
+  /** None of its findings is `certain`; see `traced.ts`. */
+  readonly isUntraced?: boolean;
+  /** The acquire is in a branch that no caller takes. */
+  readonly isUntaken?: boolean;
   /** For a possible lock. */
   readonly priority?: Priority;
   readonly expiry?: Expiry | undefined;
@@ -83,7 +89,12 @@ function noteOnFallback(holds: Lock['holds']): string | undefined {
 
 const failsOpen = (found: readonly Violation[]): boolean => found.some(({ fault }) => fault === 'fails-open');
 
-export function judge(interpreted: readonly Path[], inOutage: Outage, mayBeIgnored: MayBeIgnored): Verdict[] {
+export function judge(
+  interpreted: readonly Path[],
+  inOutage: Outage,
+  mayBeIgnored: MayBeIgnored,
+  reach: Reach,
+): Verdict[] {
   const changes = [...new Set(interpreted.flatMap(({ events }) => events.filter(isChange)))];
   const paths = groupBy(withFlagResets(interpreted), ({ entry }) => entry)
     .map((own) => withCounterStarts(own, changes))
@@ -111,7 +122,9 @@ export function judge(interpreted: readonly Path[], inOutage: Outage, mayBeIgnor
       const { file, line, function: name } = locationOf(acquire);
       const classification = classify(lock, semaphores);
       const timeout = timeoutOf(lock);
-      const found = Object.values(RULES).flatMap((rule) => rule.checkLock?.(lock) ?? []);
+      const found = Object.values(RULES)
+        .flatMap((rule) => rule.checkLock?.(lock) ?? [])
+        .map((one) => ({ ...one, isUntraced: !isLockFaultTraced(one, lock, locks, reach) }));
       const latent = found.filter(({ fault }) => timeout === 'no' && RULES[fault].needsExpiry);
       const isJudged = classification.status === 'judged';
       const note =
@@ -127,6 +140,8 @@ export function judge(interpreted: readonly Path[], inOutage: Outage, mayBeIgnor
         key: acquire.key,
         kind: isSlot(lock) ? 'semaphore' : 'lock',
         timeout,
+        isUntraced: !isLockTraced(lock, reach),
+        isUntaken: reach.branchOf(acquire) === 'untaken',
         check: holds.find((hold) => hold.acquire.check)?.acquire.check,
         expiry: expiryOfLock(lock),
         ...(isJudged && note && { note }),
@@ -138,16 +153,18 @@ export function judge(interpreted: readonly Path[], inOutage: Outage, mayBeIgnor
         ],
       };
     });
-  return [...verdicts, ...semaphores.map(verdictOnSemaphore)];
+  return [...verdicts, ...semaphores.map((one) => verdictOnSemaphore(one, reach))];
 }
 
-function verdictOnSemaphore(semaphore: Semaphore): Verdict {
+function verdictOnSemaphore(semaphore: Semaphore, reach: Reach): Verdict {
   const { acquire, holds, sure, timeout, covers } = semaphore;
   const { file, line, function: name } = locationOf(acquire);
   const note = semaphore.sweeps
     ? 'it removes stale holders itself, which was not checked'
     : noteOnFallback(holds);
-  const violations = Object.values(RULES).flatMap((rule) => rule.checkSemaphore?.(semaphore) ?? []);
+  const violations = Object.values(RULES)
+    .flatMap((rule) => rule.checkSemaphore?.(semaphore) ?? [])
+    .map((one) => ({ ...one, isUntraced: !isSemaphoreFaultTraced(one, semaphore, reach) }));
   return {
     status: 'judged',
     sure,
@@ -157,6 +174,7 @@ function verdictOnSemaphore(semaphore: Semaphore): Verdict {
     key: acquire.key,
     kind: 'semaphore',
     timeout,
+    isUntraced: !isSemaphoreTraced(semaphore, reach),
     ...(note && { note }),
     violations,
     covers,

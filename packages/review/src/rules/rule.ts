@@ -24,6 +24,10 @@ export interface Violation {
   readonly file: string;
   readonly line: number;
   readonly key: string;
+  /** The command that shows it. */
+  readonly event?: Event;
+  /** See `traced.ts`. Another lock with the same release may still make it `certain`. */
+  readonly isUntraced?: boolean;
   /** Inferred from names or from a comparison of paths, so never `certain`. */
   readonly inferred?: boolean;
   /** The client's call in a forwarder, where a comment also silences it. */
@@ -32,5 +36,5 @@ export interface Violation {
 
 export function violation(fault: Fault, event: Event): Violation {
   const { file, line } = locationOf(event);
-  return { fault, file, line, key: event.key, forwardedAt: forwardedAt(event) };
+  return { fault, file, line, key: event.key, event, forwardedAt: forwardedAt(event) };
 }

@@ -10,7 +10,7 @@ import type { Confidence } from './fault.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
 import type { Attempts } from './lock.ts';
 import { attemptsOf, type Entry, type Outage } from './permit-attempts.ts';
-import { isChange, isLimitOn, isPush, type Use, usesOf } from './permit-use.ts';
+import { isChange, isLimitOn, isPush, type Use, undoes, usesOf } from './permit-use.ts';
 
 export interface Semaphore extends Attempts {
   readonly uses: readonly Use[];
@@ -20,6 +20,8 @@ export interface Semaphore extends Attempts {
   readonly initialisers: readonly string[];
   /** The code removes stale holders one by one, on a condition that is not checked. */
   readonly sweeps: boolean;
+  /** Some code returns a permit to the same key, and not only to one that names suggest. */
+  readonly isReturned: boolean;
   readonly sure: Confidence;
   readonly timeout: Timeout;
   /** See `Verdict`. */
@@ -89,6 +91,9 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
           change.how === 'permits'
             ? uses.filter((use) => isPush(use.change) && onKey(use.change)).flatMap(acquiresBefore)
             : [],
+        isReturned:
+          site.some(({ returned }) => returned) ||
+          changes.some((other) => undoes(other, change) && onKey(other)),
         sure,
         timeout: expires ? 'yes' : 'no',
         covers: [...related.filter(isChange), ...changes.filter(onKey)].flatMap(framesOf),

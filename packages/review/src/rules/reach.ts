@@ -1,0 +1,75 @@
+/**
+ * Which branches the callers take. A helper is also interpreted on its own, with unknown arguments, and then
+ * takes branches that no caller does.
+ */
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import { callStack, type Event } from '../analysis/values/event.ts';
+import type { Fn } from '../syntax/code.ts';
+import { locationId } from './location.ts';
+
+/** `unknown`: no traced caller takes the branch, but there is a call that was not traced. */
+export type Branch = 'taken' | 'untaken' | 'unknown';
+
+/** `file:line` of every call that may be of this function, traced or not. */
+export type CallsOf = (fn: Fn) => readonly string[];
+
+interface Calls {
+  readonly entries: Set<Fn>;
+  readonly lines: Set<string>;
+}
+
+const DECISIVE = /^(acquire|delete|release|expire)$/;
+
+export class Reach {
+  readonly #callsOf: CallsOf;
+  /** For each `file:line` of a command or of a call that leads to one, the entry points that get there. */
+  readonly #entries = new Map<string, Set<Fn>>();
+  readonly #traced = new Map<Fn, Calls>();
+
+  constructor(callsOf: CallsOf) {
+    this.#callsOf = callsOf;
+  }
+
+  /** Takes the paths without a command too, since a caller may skip the lock altogether. */
+  add(paths: readonly Path[]): void {
+    const cutShort = new Set(paths.filter((one) => one.truncated || one.shallow).map(({ entry }) => entry));
+    const seen = new Set<Event>();
+    for (const { entry, events } of paths)
+      for (const event of events) {
+        if (seen.has(event)) continue;
+        seen.add(event);
+        if (event.key !== '') this.#addCommand(event, entry);
+        // A caller that was cut short may not have got as far as the branch.
+        if (!cutShort.has(entry) || DECISIVE.test(event.what)) this.#addCalls(event, entry);
+      }
+  }
+
+  /** A function without a traced caller takes all its branches, since any caller may come. */
+  branchOf(event: Event): Branch {
+    const entries = [...(this.#entries.get(locationId(event)) ?? [])];
+    const callers = entries.map((fn) => [...(this.#traced.get(fn)?.entries ?? [])]);
+    if (callers.some((all) => all.length === 0)) return 'taken';
+    // Functions that only call each other have no caller either.
+    if (callers.flat().every((caller) => entries.includes(caller))) return 'taken';
+    const isFullyTraced = (fn: Fn): boolean =>
+      this.#callsOf(fn).every((line) => this.#traced.get(fn)?.lines.has(line));
+    return entries.every(isFullyTraced) ? 'untaken' : 'unknown';
+  }
+
+  #addCommand(event: Event, entry: Fn): void {
+    for (const { scope, line } of callStack(event)) {
+      const id = `${scope.unit.path}:${line}`;
+      this.#entries.set(id, (this.#entries.get(id) ?? new Set<Fn>()).add(entry));
+    }
+  }
+
+  #addCalls(event: Event, entry: Fn): void {
+    for (const { scope } of callStack(event)) {
+      if (scope.fn === entry) continue;
+      const calls = this.#traced.get(scope.fn) ?? { entries: new Set(), lines: new Set() };
+      calls.entries.add(entry);
+      if (scope.caller) calls.lines.add(`${scope.caller.unit.path}:${scope.callLine}`);
+      this.#traced.set(scope.fn, calls);
+    }
+  }
+}

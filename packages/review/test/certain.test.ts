@@ -1,0 +1,196 @@
+/** A finding is `certain` only if it was traced: not if it rests on names, or on a branch that no caller takes. */
+import { describe, expect, test, vi } from 'vitest';
+import { doubtsOf } from '../src/report/doubts.ts';
+import { scanFiles, UNLOCK } from './project.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+async function findingsOf(text: string, file = 'a.js'): Promise<string[]> {
+  return (await scanFiles({ [file]: text })).findings.map(({ fault, sure }) => `${fault} ${sure}`);
+}
+
+const RELEASE = `export const unlock = (key, token) => redis.eval(${UNLOCK}, 1, key, token);`;
+const job = (name: string, acquireArgs: string, releaseArgs = ''): string => `
+export async function ${name}() {
+  const token = randomUUID();
+  if (!(await lock('lock:${name}', token${acquireArgs}))) return;
+  try { await work(); } finally { await unlock('lock:${name}', token${releaseArgs}); }
+}`;
+
+describe('an acquire without an expiry in a branch', () => {
+  const HELPER = `export async function lock(key, token, ttl = 0) {
+  if (ttl) return redis.set(key, token, 'PX', ttl, 'NX');
+  // COMMENT
+  return redis.set(key, token, 'NX');
+}
+${RELEASE}`;
+  const THROUGH_WRAPPER = `${HELPER}
+export async function withLock(key, fn, ttl = 0) {
+  const token = randomUUID();
+  if (!(await lock(key, token, ttl))) return;
+  try { await fn(); } finally { await unlock(key, token); }
+}
+export const backUp = () => withLock('lock:backup', copyFiles, TTL);`;
+
+  test.for([
+    ['its caller passes an expiry', HELPER + job('backup', ', 9000')],
+    ['the caller of its caller does', THROUGH_WRAPPER.replace('TTL', '9000')],
+  ] as const)('is a possible lock if %s', async ([, text]) => {
+    const done = await scanFiles({ 'a.js': text });
+    expect(done.findings).toEqual([]);
+    expect(doubtsOf(done)).toMatchObject([{ kind: 'possible', line: 4, entry: { priority: 'high' } }]);
+  });
+
+  test('is a possible lock if its caller takes no lock at all', async () => {
+    const done = await scanFiles({
+      'a.py': `def run_job(job, exclusive=False):
+    if exclusive:
+        if not redis.setnx("lock:job", uuid4()):
+            return
+        try:
+            job()
+        finally:
+            redis.delete("lock:job")
+    else:
+        job()
+
+def nightly():
+    run_job(back_up)
+`,
+    });
+    expect(done.findings).toEqual([]);
+    expect(doubtsOf(done)).toMatchObject([{ kind: 'possible', line: 3 }]);
+  });
+
+  test.for([
+    ['its caller passes no expiry', HELPER + job('backup', '')],
+    ['one of two callers passes none', HELPER + job('backup', ', 9000') + job('restore', '')],
+    ['the caller of its caller passes none', THROUGH_WRAPPER.replace(', TTL', '')],
+    ['it has no caller, so that any may come', HELPER],
+  ] as const)('is certain if %s', async ([, text]) => {
+    expect(await findingsOf(text)).toEqual(['no-expiry certain']);
+  });
+
+  test.for([
+    ['a setting decides on the branch', HELPER + job('backup', ', settings.ttl')],
+    [
+      'one call of it was not traced',
+      `${HELPER}${job('backup', ', 9000')}\nexport const restore = () => new Remote().lock('lock:b', id);`,
+    ],
+  ] as const)('is likely if %s', async ([, text]) => {
+    expect(await findingsOf(text)).toEqual(['no-expiry likely']);
+  });
+
+  test.for(['no-expiry', 'possible-lock'])('is silenced by holdfast-ignore %s', async (name) => {
+    const text = HELPER.replace('COMMENT', `holdfast-ignore ${name}: unused`) + job('backup', ', 9000');
+    const done = await scanFiles({ 'a.js': text });
+    expect([...done.findings, ...doubtsOf(done)]).toEqual([]);
+    expect(done.silenced.length + done.silencedDoubts.length).toBe(1);
+  });
+
+  test('does not make a release that it shares with the other branch less certain', async () => {
+    const text = `async function lock(key, token, ttl = 0) {
+  if (!ttl) return redis.set(key, token, 'PX', 60000, 'NX');
+  return redis.set(key, token, 'PX', ttl, 'NX');
+}
+const unlock = (key) => redis.del(key);${job('backup', ', 9000')}`;
+    expect(await findingsOf(text)).toEqual(['blind-delete certain']);
+  });
+});
+
+describe('another bug in a branch', () => {
+  const SOUND = "return redis.set(key, token, 'PX', 9000, 'NX');";
+  const acquiring = (branch: string, args: string): string => `async function lock(key, token, old = false) {
+  if (old) { ${branch} }
+  ${SOUND}
+}
+${RELEASE}${job('backup', args)}`;
+  const releasing = (branch: string, args: string): string => `async function lock(key, token) { ${SOUND} }
+async function unlock(key, token, old = false) {
+  if (old) { ${branch} }
+  return redis.eval(${UNLOCK}, 1, key, token);
+}${job('backup', '', args)}`;
+
+  test.for([
+    [
+      'expiry-in-second-step',
+      acquiring,
+      'if (!(await redis.setnx(key, token))) return false; await redis.expire(key, 9); return true;',
+    ],
+    ['no-owner', acquiring, "return redis.set(key, '1', 'PX', 9000, 'NX');"],
+    ['blind-delete', releasing, 'return redis.del(key);'],
+    ['compare-then-delete', releasing, 'if ((await redis.get(key)) === token) await redis.del(key); return;'],
+    ['blind-renew', releasing, 'return redis.expire(key, 9);'],
+  ] as const)('%s is certain only if a caller takes the branch', async ([fault, code, branch]) => {
+    expect(await findingsOf(code(branch, ''))).toEqual([`${fault} likely`]);
+    expect(await findingsOf(code(branch, ', true'))).toEqual([`${fault} certain`]);
+  });
+
+  test('semaphore-leak is certain only if a caller takes the branch', async () => {
+    const code = (args: string): string => `async function withSlot(fn, limited = false) {
+  if (!limited) return fn();
+  if ((await redis.incr('semaphore:a')) > 3) { await redis.decr('semaphore:a'); return; }
+  try { await fn(); } finally { await redis.decr('semaphore:a'); }
+}
+export const backUp = () => withSlot(copyFiles${args});`;
+    expect(await findingsOf(code(''))).toEqual(['semaphore-leak likely']);
+    expect(await findingsOf(code(', true'))).toEqual(['semaphore-leak certain']);
+  });
+});
+
+describe('a command in another method', () => {
+  const locker = (key: string, method: string): string => `export class Locker {
+  async acquire(key, token) { return redis.set(${key}, token, 'PX', 9000, 'NX'); }
+  async release(key, token) { return redis.eval(${UNLOCK}, 1, ${key}, token); }
+  async ${method}
+}`;
+
+  describe.each([
+    ['blind-renew', 'extend', 'await redis.expire(KEY, 9);'],
+    ['blind-delete', 'unlock', 'await redis.del(KEY);'],
+    ['compare-then-delete', 'unlock', 'if ((await redis.get(KEY)) === token) await redis.del(KEY);'],
+  ])('%s', (fault, name, body) => {
+    const method = (key: string, parameter = 'key', called = name): string =>
+      `${called}(${parameter}, token) { ${body.replaceAll('KEY', key)} }`;
+
+    test.for(["'lock:' + key", 'this.key', 'key'])('is certain if both use the key %s', async (key) => {
+      expect(await findingsOf(locker(key, method(key)))).toEqual([`${fault} certain`]);
+    });
+
+    test('is likely if only names tie it to the lock', async () => {
+      expect(await findingsOf(locker("'lock:' + key", method('id', 'id')))).toEqual([`${fault} likely`]);
+    });
+
+    test('is likely if a method for something else has a parameter of the same name', async () => {
+      const text = locker('key', method('key', 'key', `${name}Session`));
+      expect(await findingsOf(text)).toEqual([`${fault} likely`]);
+    });
+
+    test('is still silenced by its name', async () => {
+      const text = locker("'lock:' + key", `${method('id', 'id')} // holdfast-ignore ${fault}: short jobs`);
+      expect(await findingsOf(text)).toEqual([]);
+    });
+  });
+
+  test('no-owner is certain only if the release is that of its key', async () => {
+    const code = (key: string): string => `export class Locker {
+  async acquire(id) { return redis.set('lock:' + id, '1', 'PX', 9000, 'NX'); }
+  async release(id) { await redis.del(${key}); }
+}`;
+    expect(await findingsOf(code("'lock:' + id"))).toEqual(['no-owner certain', 'blind-delete certain']);
+    expect(await findingsOf(code('id'))).toEqual(['no-owner likely', 'blind-delete likely']);
+  });
+
+  test('semaphore-leak is certain only if the release is that of its key', async () => {
+    const code = (key: string): string => `export class Semaphore {
+  async acquire(id) {
+    if ((await redis.incr('slots:' + id)) <= 3) return true;
+    await redis.decr('slots:' + id);
+    return false;
+  }
+  async release(id) { await redis.decr(${key}); }
+}`;
+    expect(await findingsOf(code("'slots:' + id"))).toEqual(['semaphore-leak certain']);
+    expect(await findingsOf(code('id'))).toEqual(['semaphore-leak likely']);
+  });
+});
