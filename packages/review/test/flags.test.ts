@@ -1,8 +1,9 @@
 /** A flag without NX and without an expiry is a possible lock, but a preference or a cache is not. */
 import { expect, test, vi } from 'vitest';
 import { doubtsOf } from '../src/report/doubts.ts';
+import { summary } from '../src/report/summary.ts';
 import { terminal } from '../src/report/terminal.ts';
-import { scanFiles } from './project.ts';
+import { scanFiles, UNLOCK } from './project.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -207,4 +208,46 @@ test.for([
   ${otherwise} await redis.${remove};
 }`;
   expect(await listed({ 'a.js': text })).not.toMatchObject([ENDLESS]);
+});
+
+const scoped = (owner: string, write: string, cleanup = 'finally'): Record<string, string> => ({
+  'a.py': `class ${owner}:
+    def guard(self, name, work):
+        self.redis.${write}
+        try:
+            work()
+        ${cleanup}:
+            self.redis.delete(name)
+`,
+});
+
+test.for(['set(name, 1)', 'set(name, self.token)'])(
+  'a lock class that sends %s and deletes the key in a `finally` is listed without a check',
+  async (write) => {
+    expect(await listed(scoped('TaskLock', write))).toMatchObject([{ ...ENDLESS, line: 3 }]);
+  },
+);
+
+test.for([
+  ['it has an expiry', scoped('TaskLock', 'set(name, 1, ex=60)')],
+  ['it holds data', scoped('TaskLock', 'set(name, render(page))')],
+  ['it is deleted only after an error', scoped('TaskLock', 'set(name, 1)', 'except Exception')],
+  ['its class is not a lock', scoped('Preview', 'set(name, 1)')],
+] as const)('a key without a check is not a flag if %s', async ([, files]) => {
+  expect(await listed(files)).not.toMatchObject([ENDLESS]);
+});
+
+test('without any lock, the summary says what it can miss instead of "No bugs found"', async () => {
+  expect(summary(await scanFiles({ 'a.js': "await redis.sadd('players', id);" }))).toEqual([
+    '0 locks reviewed. No locks found in 1 file (1 line). The reviewer can miss a lock that is a flag without NX.',
+  ]);
+});
+
+test('the summary does not deny a lock in a test', async () => {
+  const lock = `export async function withLock(token) {
+  if (!(await redis.set('lock:a', token, 'PX', 9000, 'NX'))) return;
+  try { await work(); } finally { await redis.eval(${UNLOCK}, 1, 'lock:a', token); }
+}`;
+  expect(summary(await scanFiles({ 'a.js': lock }))[0]).toContain('No bugs found');
+  expect(summary(await scanFiles({ 'a.test.js': lock }))[0]).toContain('No locks found outside tests');
 });

@@ -110,7 +110,7 @@ function withExpiry({ name, text }: Case, value: string): Case[] {
 
 const timeouts = ({ inventory }: Scan): string =>
   inventory.flatMap(({ status, timeout }) => (status === 'not-a-lock' ? [] : timeout)).join();
-const isClear = (done: Scan): boolean => summary(done).join().includes('No bugs found');
+const isClear = (done: Scan): boolean => /No (bugs|locks) found/.test(summary(done).join());
 const expiring = () =>
   cases.filter(
     ({ name, text, before }) =>

@@ -35,6 +35,7 @@ const CLIENT = /\b(r|rds|db|client|conn|connection)\b/;
 /** Receivers that may be the application's own layer above a client. */
 const WRAPPER = /\b(service|utils?|helper|manager|cache|store|repo|repository)\b/;
 const STAMP = /\b(now|utcnow|time|date|pid|getpid|hostname|uuid)\b/;
+const HOLDER = /\b(token|owner|holder|identifier)\b/;
 const FINISH = /\b(finish|complete|end|done|stop|clear|cleanup)/;
 
 /** Lists each flag that was not judged. An existing possible lock keeps its line, which a comment may refer to. */
@@ -89,6 +90,7 @@ function isUsedAsFlag(write: Site, value: Code, commands: FlagCommands, sites: S
       (one) => one.fn === write.fn && !toggles(write, one) && followsWork(one, onKey, sites, write.line),
     );
   if (enclosesWork && (write.verb === 'sadd' || storesMark(value, write, sites))) return true;
+  if (isHeldByLockClass(write, value, removals, sites)) return true;
   if (reads.length === 0 || removals.length === 0) return false;
 
   const withCallers = (site: Site): Use[] => [site, ...sites.usesOf(site.fn)];
@@ -111,6 +113,16 @@ function isUsedAsFlag(write: Site, value: Code, commands: FlagCommands, sites: S
   if (isMark) return guarded.length > 0 && releases.some((one) => endsWork(one, onKey, sites));
   // Sets and records are checked, added to and deleted all the time, but not in a `finally`.
   return releases.some((one) => guarded.some(({ fn }) => fn === one.fn) && runsOnExit(one));
+}
+
+/** Lock code that sets a key and deletes it on exit. Its check may be in a helper, whose key cannot be tied to it. */
+function isHeldByLockClass(write: Site, value: Code, removals: readonly Site[], sites: Sites): boolean {
+  return (
+    write.verb === 'set' &&
+    LOCK.test(words(write.fn.name, write.fn.owner?.name)) &&
+    removals.some((one) => one.fn === write.fn && runsOnExit(one)) &&
+    (storesMark(value, write, sites) || HOLDER.test(words(...namesIn(value))))
+  );
 }
 
 function goesToRedis({ call, fn, verb, isLocal }: Site, symbols: SymbolTable): boolean {

@@ -142,11 +142,17 @@ export function inconclusiveReasons(scan: Scan): string[] {
 
 function headline(scan: Scan): string {
   const { findings, files, lines } = scan;
-  const locks = reviewed(entries(scan, 'judged'));
+  const judged = entries(scan, 'judged');
+  const locks = reviewed(judged);
   const size = `${pluralise(files, 'file')} (${pluralise(lines, 'line')})`;
   const ignored = scan.silenced.length + scan.silencedDoubts.length;
   const silenced = ignored > 0 ? `, ${ignored} silenced` : '';
   const open = inconclusiveReasons(scan).join(', ');
+  if (findings.length === 0 && judged.length === 0 && open === '') {
+    const hasTestLock = scan.inventory.some(({ status }) => status === 'judged');
+    const where = hasTestLock ? ' outside tests and examples' : '';
+    return `${locks}. No locks found${where}${silenced} in ${size}. The reviewer can miss a lock that is a flag without NX.`;
+  }
   if (findings.length === 0)
     return open === ''
       ? `${locks}. No bugs found${silenced} in ${size}.`
