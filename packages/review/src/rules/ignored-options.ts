@@ -1,4 +1,9 @@
-/** node-redis drops SET options in another client's syntax without an error, and sends a plain SET. */
+/**
+ * node-redis drops SET options in another client's syntax without an error, and sends a plain SET.
+ *
+ * It ignores options in lower case, and since version 4 also positional ones. An ignored expiry is a `no-
+ * expiry` finding, and an ignored `NX` is a note.
+ */
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Candidate } from '../candidates/candidates.ts';

@@ -1,4 +1,15 @@
-/** Locks that no call ties to a Redis client. They are judged by their text, and never get an all-clear. */
+/**
+ * Locks that no call ties to a Redis client. They are judged by their text, and never get an all-clear.
+ *
+ * A spelled-out `SET … NX` that goes over HTTP, or to a function outside the reviewed files, is judged by
+ * its arguments. It remains a possible lock if the reply is discarded, or if the command is still being
+ * built.
+ *
+ * A script that no call runs is judged if it is named like a lock or a semaphore. Scripts in one file or
+ * folder belong together if their names match, as `acquireSlot` and `releaseSlot` do.
+ *
+ * The findings are `likely`, and a comment that silences a `possible-lock` silences them too.
+ */
 
 import { basename } from 'node:path';
 import type { Interpreter, Path } from '../analysis/interpreter/interpreter.ts';

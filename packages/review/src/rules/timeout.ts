@@ -1,4 +1,14 @@
-/** Whether and how a lock expires. */
+/**
+ * Whether and how a lock expires.
+ *
+ * An expiry is followed through constructors, defaults, and the decorators of Python, JavaScript and
+ * TypeScript. A decorator is followed only if all its uses are traced, so not if it is also called as a
+ * plain function.
+ *
+ * A required parameter counts as set, unless a traced caller passes something else. A default of `None` gets
+ * `no` if a caller leaves the argument out. It gets `unknown` if no caller was found, if the caller spreads
+ * its arguments, or if other code may replace the field.
+ */
 import { callStack, type Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';

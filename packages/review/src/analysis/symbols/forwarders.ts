@@ -1,4 +1,10 @@
-/** Forwarders: the project's functions that hand a command from their arguments to a Redis client. */
+/**
+ * Forwarders: the project's functions that hand a command from their arguments to a Redis client.
+ *
+ * A lock that goes through one is judged like any other. Its findings are reported at the caller, and a
+ * comment in either place silences them. If the function changes the command in a way that cannot be traced,
+ * the call is a possible lock.
+ */
 
 import type { Call, Code, Fn, Language } from '../../syntax/code.ts';
 import { RAW, verbOf } from '../../syntax/verbs.ts';

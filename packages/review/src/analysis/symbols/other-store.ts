@@ -1,4 +1,13 @@
-/** Many stores have `get`, `set` and `delete`. This tells from a call whether its store is Redis. */
+/**
+ * Many stores have `get`, `set` and `delete`. This tells from a call whether its store is Redis.
+ *
+ * A call is not a Redis command if its key, or the name or type of its receiver, suggests another store,
+ * such as Firestore, Memcached or a `sync.Map`. A lock there is at most a possible lock. So is a `get` and a
+ * `set` of an object literal, if nothing suggests Redis.
+ *
+ * A receiver that gets `SET … NX` or a script counts as Redis throughout its file. So does another store's
+ * client with a neutral name, such as `mc = Client(…)`.
+ */
 import type { Call, Unit } from '../../syntax/code.ts';
 import { namesIn, walk } from '../../syntax/walk.ts';
 import { words } from '../../vocabulary.ts';
