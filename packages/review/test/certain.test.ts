@@ -41,6 +41,14 @@ export const backUp = () => withLock('lock:backup', copyFiles, TTL);`;
     expect(doubtsOf(done)).toMatchObject([{ kind: 'possible', line: 4, entry: { priority: 'high' } }]);
   });
 
+  test('is not made a finding by the caller of another function with the same name', async () => {
+    const { findings } = await scanFiles({
+      'a.js': HELPER + job('backup', ', 9000'),
+      'b.js': HELPER + job('restore', ', 9000'),
+    });
+    expect(findings).toEqual([]);
+  });
+
   test('is a possible lock if its caller takes no lock at all', async () => {
     const done = await scanFiles({
       'a.py': `def run_job(job, exclusive=False):

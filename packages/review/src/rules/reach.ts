@@ -13,18 +13,16 @@ export type Branch = 'taken' | 'untaken' | 'unknown';
 /** `file:line` of every call that may be of this function, traced or not. */
 export type CallsOf = (fn: Fn) => readonly string[];
 
-interface Calls {
-  readonly entries: Set<Fn>;
-  readonly lines: Set<string>;
-}
-
 const DECISIVE = /^(acquire|delete|release|expire)$/;
 
 export class Reach {
   readonly #callsOf: CallsOf;
   /** For each `file:line` of a command or of a call that leads to one, the entry points that get there. */
   readonly #entries = new Map<string, Set<Fn>>();
-  readonly #traced = new Map<Fn, Calls>();
+  /** For each function, the other entry points that lead to it. */
+  readonly #callers = new Map<Fn, Set<Fn>>();
+  /** `file:line name` of the traced calls. One that leads to another function of that name is no doubt. */
+  readonly #traced = new Set<string>();
 
   constructor(callsOf: CallsOf) {
     this.#callsOf = callsOf;
@@ -47,12 +45,12 @@ export class Reach {
   /** A function without a traced caller takes all its branches, since any caller may come. */
   branchOf(event: Event): Branch {
     const entries = [...(this.#entries.get(locationId(event)) ?? [])];
-    const callers = entries.map((fn) => [...(this.#traced.get(fn)?.entries ?? [])]);
+    const callers = entries.map((fn) => [...(this.#callers.get(fn) ?? [])]);
     if (callers.some((all) => all.length === 0)) return 'taken';
     // Functions that only call each other have no caller either.
     if (callers.flat().every((caller) => entries.includes(caller))) return 'taken';
     const isFullyTraced = (fn: Fn): boolean =>
-      this.#callsOf(fn).every((line) => this.#traced.get(fn)?.lines.has(line));
+      this.#callsOf(fn).every((line) => this.#traced.has(`${line} ${fn.name}`));
     return entries.every(isFullyTraced) ? 'untaken' : 'unknown';
   }
 
@@ -66,10 +64,8 @@ export class Reach {
   #addCalls(event: Event, entry: Fn): void {
     for (const { scope } of callStack(event)) {
       if (scope.fn === entry) continue;
-      const calls = this.#traced.get(scope.fn) ?? { entries: new Set(), lines: new Set() };
-      calls.entries.add(entry);
-      if (scope.caller) calls.lines.add(`${scope.caller.unit.path}:${scope.callLine}`);
-      this.#traced.set(scope.fn, calls);
+      this.#callers.set(scope.fn, (this.#callers.get(scope.fn) ?? new Set<Fn>()).add(entry));
+      if (scope.caller) this.#traced.add(`${scope.caller.unit.path}:${scope.callLine} ${scope.fn.name}`);
     }
   }
 }
