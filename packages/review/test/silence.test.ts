@@ -36,7 +36,7 @@ describe.each([
   test('silences the doubt', async () => {
     const done = await review(`${name}: checked`);
     expect(doubtsOf(done)).toEqual([]);
-    expect(summary(done)[0]).toContain('No bugs found, 1 silenced');
+    expect(summary(done)[0]).toContain(`No ${name === 'unread' ? 'locks' : 'bugs'} found, 1 silenced`);
   });
 
   test('needs a reason', async () => {
