@@ -8,10 +8,10 @@ import type { Fn } from '../syntax/code.ts';
 import { locationId } from './location.ts';
 
 /** `unknown`: no traced caller takes the branch, but there is a call that was not traced. */
-export type Branch = 'taken' | 'untaken' | 'unknown';
+type Branch = 'taken' | 'untaken' | 'unknown';
 
 /** `file:line` of every call that may be of this function, traced or not. */
-export type CallsOf = (fn: Fn) => readonly string[];
+type CallsOf = (fn: Fn) => readonly string[];
 
 const DECISIVE = /^(acquire|delete|release|expire)$/;
 
