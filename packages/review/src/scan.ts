@@ -1,15 +1,14 @@
 /** Reviews files together, and turns the verdicts into findings and an inventory. */
 
+import { diagramCommand } from './diagram-command.ts';
 import { findFiles } from './files/find.ts';
 import { mayUseFrameworkCache } from './files/framework.ts';
 import type { Unlisted } from './files/list.ts';
 import { load, type Source } from './files/load.ts';
 import type { Skipped } from './files/read.ts';
-import { silenceOf } from './files/silence.ts';
 import type { DetailedFinding, InventoryEntry } from './finding.ts';
 import { readableKey } from './inventory/keys.ts';
 import { groupBy } from './multimap.ts';
-import { diagramCommand } from './report/hint.ts';
 import { review } from './review.ts';
 import { clientOf } from './rules/detect-client.ts';
 import type { Confidence } from './rules/fault.ts';
@@ -18,7 +17,8 @@ import type { Verdict } from './rules/judge.ts';
 import type { Violation } from './rules/rule.ts';
 import { RULES } from './rules/rules.ts';
 import { ttlOf } from './rules/ttl.ts';
-import { commentsOnEntry, commentsOnUnread, type DoubtComment } from './silenced-doubts.ts';
+import { silenceOf } from './silence/comments.ts';
+import { commentsOnEntry, commentsOnUnread, type DoubtComment } from './silence/doubts.ts';
 import { REDIS } from './vocabulary.ts';
 
 export interface Scan {
@@ -68,7 +68,7 @@ export async function scan(
     .flatMap((group) =>
       reviewSources(group, usesDjango, () => progress?.('analysing', analysed++, sources.length)),
     )
-    .map((verdict) => unlessDisowned(verdict, byPath))
+    .map((verdict) => unlessUntaken(unlessDisowned(verdict, byPath), byPath))
     .sort(byLocation);
   progress?.('analysing', sources.length, sources.length);
 
@@ -146,8 +146,8 @@ function silenceFor(found: Violation, byPath: ReadonlyMap<string, Source>): Retu
 
 /** A comment that silences a possible lock outweighs a verdict that rests on the text alone. */
 function unlessDisowned(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
-  const { isUntied, file, line, note = '', ...rest } = verdict;
-  if (!isUntied || !silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, 'possible-lock')?.reason)
+  const { isJudgedByText, file, line, note = '', ...rest } = verdict;
+  if (!isJudgedByText || !silenceOf(byPath.get(file)?.text.split('\n') ?? [], line, 'possible-lock')?.reason)
     return verdict;
   return {
     ...rest,
@@ -156,6 +156,25 @@ function unlessDisowned(verdict: Verdict, byPath: ReadonlyMap<string, Source>): 
     status: 'not-understood',
     reason: note,
     priority: 'low',
+    violations: [],
+    latent: [],
+  };
+}
+
+/**
+ * An acquire without an expiry that no caller reaches is only a possible lock. If a comment silences its
+ * finding, it stays one, so that the comment keeps its effect.
+ */
+function unlessUntaken(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
+  const endless = verdict.isUntaken && verdict.violations.find(({ fault }) => fault === 'no-expiry');
+  if (!endless || silenceFor(endless, byPath)?.reason) return verdict;
+  const { note: _, ...rest } = verdict;
+  return {
+    ...rest,
+    status: 'not-understood',
+    reason: 'it sets no expiry, but is in a branch that no caller in the reviewed files takes',
+    priority: 'high',
+    timeout: 'unknown',
     violations: [],
     latent: [],
   };
@@ -183,9 +202,12 @@ function violationsOf(verdicts: readonly Verdict[]): Found[] {
     ),
   );
   return groupBy(all, ({ file, line, fault }) => `${file}:${line} ${fault}`)
-    .map(([first]) => first)
+    .map((same): Found => (same.some(isCertain) ? same[0] : { ...same[0], sure: 'likely' }))
     .sort(byLocation);
 }
+
+const isCertain = ({ sure, isUntraced, verdict }: Found): boolean =>
+  sure === 'certain' && !isUntraced && !verdict.isUntraced;
 
 function byLocation(a: Pick<Violation, 'file' | 'line'>, b: Pick<Violation, 'file' | 'line'>): number {
   return a.file === b.file ? a.line - b.line : a.file < b.file ? -1 : 1;

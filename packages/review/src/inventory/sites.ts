@@ -2,16 +2,17 @@
  * What the syntax alone says about each call: its key, what becomes of its reply, and whether the key is
  * removed anywhere. This is the evidence for the places that the interpreter could not trace.
  */
-import { COLLECTION } from '../analysis/command.ts';
-import type { SymbolTable } from '../analysis/symbols.ts';
-import { pattern } from '../analysis/value.ts';
+
+import type { SymbolTable } from '../analysis/symbols/symbols.ts';
+import { COLLECTION } from '../analysis/values/collection.ts';
+import { pattern } from '../analysis/values/value.ts';
 import { push } from '../multimap.ts';
 import { hasLiteral } from '../rules/hold.ts';
 import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
+import { RAW, verbOfCall } from '../syntax/verbs.ts';
 import { bareCalls, namesIn, parts, walk } from '../syntax/walk.ts';
 import { REMOVE, words } from '../vocabulary.ts';
 import { keyText, type Resolve } from './keys.ts';
-import { RAW, verbOfCall } from './patterns.ts';
 
 /** A call, with or without arguments. */
 export interface Use {

@@ -1,14 +1,16 @@
 /** Finds the semaphores, and collects what the rules need to know about each. */
-import type { Event, Timeout } from '../analysis/event.ts';
-import type { Path } from '../analysis/interpreter.ts';
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import type { Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
+import type { Timeout } from '../timeout.ts';
 import { ADMISSION, words } from '../vocabulary.ts';
 import { confidenceIn, mayAcquire, onKeyOf, type Site } from './classify-permits.ts';
 import type { Confidence } from './fault.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
 import type { Attempts } from './lock.ts';
 import { attemptsOf, type Entry, type Outage } from './permit-attempts.ts';
-import { isChange, isLimitOn, isPush, type Use, usesOf } from './permit-use.ts';
+import { isChange, isLimitOn, isPush, type Use, undoes, usesOf } from './permit-use.ts';
 
 export interface Semaphore extends Attempts {
   readonly uses: readonly Use[];
@@ -18,6 +20,8 @@ export interface Semaphore extends Attempts {
   readonly initialisers: readonly string[];
   /** The code removes stale holders one by one, on a condition that is not checked. */
   readonly sweeps: boolean;
+  /** Some code returns a permit to the same key, and not only to one that names suggest. */
+  readonly isReturned: boolean;
   readonly sure: Confidence;
   readonly timeout: Timeout;
   /** See `Verdict`. */
@@ -87,6 +91,9 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
           change.how === 'permits'
             ? uses.filter((use) => isPush(use.change) && onKey(use.change)).flatMap(acquiresBefore)
             : [],
+        isReturned:
+          site.some(({ returned }) => returned) ||
+          changes.some((other) => undoes(other, change) && onKey(other)),
         sure,
         timeout: expires ? 'yes' : 'no',
         covers: [...related.filter(isChange), ...changes.filter(onKey)].flatMap(framesOf),

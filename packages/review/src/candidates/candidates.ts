@@ -1,0 +1,237 @@
+/**
+ * The first pass: every place in a file that matches a pattern of `patterns.ts`. It follows no calls and no
+ * paths.
+ */
+
+import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
+import { LUA, verbOfCall } from '../syntax/verbs.ts';
+import { keyNameOf, namesIn, parts, walk } from '../syntax/walk.ts';
+import type { Timeout } from '../timeout.ts';
+import { OFF, words } from '../vocabulary.ts';
+import { type Pattern, patternOf, timeoutOfCall } from './patterns.ts';
+import { patternOfScript, timeoutOfScript } from './script-patterns.ts';
+
+export interface Candidate {
+  readonly file: string;
+  readonly line: number;
+  readonly pattern: Pattern;
+  readonly timeout: Timeout;
+  /** The identifiers in the key expression, or the name of the script. */
+  readonly key: string;
+  /** The name of the enclosing function. */
+  readonly function: string;
+  readonly call?: Call;
+  /** The call goes to a store other than Redis. */
+  readonly isOtherStore?: boolean;
+  /** The longest literal part of the script, if the candidate is one. */
+  readonly script?: string;
+  /** All literal parts of the script. */
+  readonly source?: string;
+}
+
+/** What this pass has to know about the rest of the project. */
+interface Symbols {
+  usesRedis(unit: Unit): boolean;
+  /** The command that the project calls by this name. */
+  alias(name: string, unit: Unit): string | undefined;
+  functions(name: string, unit: Unit): readonly Fn[];
+  constant(name: string, unit: Unit): { readonly code: Code } | undefined;
+}
+
+export function candidatesIn(unit: Unit, symbols: Symbols): Candidate[] {
+  const found: Candidate[] = [];
+  const seen = new Set<Code>();
+  const { language, path: file } = unit;
+  let measured: Set<string> | undefined;
+  const isMeasured = (key: string): boolean => {
+    measured ??= measuredKeys(unit);
+    return measured.has(key);
+  };
+  let lowered: Set<string> | undefined;
+  const isLowered = (key: string): boolean => {
+    lowered ??= loweredKeys(unit);
+    return lowered.has(key);
+  };
+  const search = (body: Code, name: string): void => {
+    const calls: Call[] = [];
+    let [mentionsNx, compares, addsOne] = [false, false, false];
+    const visit = (code: Code, label: string): void => {
+      if (code.is === 'function' && code.fn.name !== '') return;
+      if (code.is === 'call' && !seen.has(code)) calls.push(code);
+      if ('name' in code) mentionsNx ||= /^nx$|if_?absent$|notexists$/i.test(code.name);
+      if (code.is === 'constant') mentionsNx ||= /^nx$/i.test(String(code.value));
+      if (code.is === 'binary') compares ||= /^(<|>=)$/.test(code.op);
+      if (code.is === 'text') addsOne ||= isNumber(code.parts[1], 1);
+      const literals = literalsOf(code);
+      if (!LUA.test(literals.join(''))) {
+        for (const part of parts(code))
+          visit(part, code.is === 'assign' ? namesIn(code.target).join(' ') : label);
+        return;
+      }
+      const script = literals.reduce((longest, one) => (one.length > longest.length ? one : longest));
+      if (!seen.has(code))
+        found.push(
+          ...scriptCandidate(file, literals.join(''), label).map((one) => ({
+            ...one,
+            line: code.line + one.line - 1,
+            function: name,
+            script,
+          })),
+        );
+      seen.add(code);
+    };
+    visit(body, name);
+    const nameOf = (call: Call): string => symbols.alias(call.name, unit) ?? call.name;
+    const keysOf = (verbs: RegExp, among = calls): Set<string> =>
+      new Set(
+        among
+          .filter((call) => verbs.test(verbOfCall(call, nameOf(call)) ?? call.name))
+          .map((call) => keyNameOf(call, language)),
+      );
+    const around = {
+      language,
+      usesRedis: symbols.usesRedis(unit),
+      name: words(name),
+      mentionsNx,
+      read: keysOf(/^(get|exists|has|read)$/),
+      deleted: new Set([...keysOf(/^del$/), ...keysOf(/^(set|put|write)$/, calls.filter(turnsOff))]),
+      countsKeys: compares && calls.some(listsKeys),
+      isMeasured,
+      isLowered,
+      countsUp: compares && addsOne,
+    };
+    for (const call of calls) {
+      const pattern = patternOf(call, nameOf(call), around);
+      if (pattern === undefined) continue;
+      seen.add(call);
+      const isChanged =
+        call.spells &&
+        symbols.functions(call.name, unit).some(({ forwards }) => forwards?.verbatim === false);
+      found.push({
+        file,
+        line: call.line,
+        pattern,
+        timeout: isChanged ? 'unknown' : timeoutOfCall(call, (one) => symbols.constant(one, unit)?.code),
+        key: keyNameOf(call, language),
+        function: name,
+        call,
+      });
+    }
+  };
+  for (const fn of [...unit.functions, ...unit.nested]) search(fn.body, fn.name);
+  search(unit.top, '');
+  for (const [name, code] of [...unit.constants, ...unit.classes.flatMap(({ fields }) => [...fields])])
+    search(code, name);
+  return found;
+}
+
+const isNumber = (code: Code | undefined, value: number): boolean =>
+  code?.is === 'constant' && code.value === value;
+
+/** `set(key, '0')` */
+const turnsOff = ({ args }: Call): boolean =>
+  args.slice(1, 3).some(({ value }) => value.is === 'constant' && OFF.test(String(value.value)));
+
+/** `keys('job:*')` */
+const listsKeys = (call: Call): boolean =>
+  /^(keys|scan_iter)$/i.test(call.name) && namesIn(call).some((one) => one.endsWith('*'));
+
+const isLength = (name: string): boolean => /^(len|length|size|count)$/.test(name);
+
+/** The key expressions in `hlen(key)`, `llen(key)` and `len(hgetall(key))`. */
+function measuredKeys({ functions, top, language }: Unit): Set<string> {
+  const keys = new Set<string>();
+  const collect = (code: Code, verbs: RegExp): void => {
+    if (code.is === 'call' && verbs.test(verbOfCall(code, code.name) ?? ''))
+      keys.add(keyNameOf(code, language));
+  };
+  for (const body of [top, ...functions.map((fn) => fn.body)]) {
+    const variables = new Map<string, Code>();
+    walk(body, (code) => {
+      if (code.is === 'assign' && code.target.is === 'name') variables.set(code.target.name, code.value);
+      collect(code, /^[hl]len$/);
+      if ('name' in code && isLength(code.name))
+        for (const part of parts(code)) collect(part, /^(hgetall|lrange)$/);
+      // `jobs.length >= limit`, but not the usual check for an empty record.
+      if (code.is === 'binary' && /^(<|>=)$/.test(code.op) && namesIn(code.left).some(isLength))
+        for (const name of namesIn(code.left)) collect(variables.get(name) ?? code, /^(hgetall|lrange)$/);
+    });
+  }
+  return keys;
+}
+
+/** The key expressions that are written by a function that subtracts 1, as in `set(key, count - 1)`. */
+function loweredKeys({ functions, language }: Unit): Set<string> {
+  return new Set(
+    functions.flatMap(({ body }) => {
+      const written: string[] = [];
+      let subtracts = false;
+      walk(body, (code) => {
+        if (code.is === 'binary') subtracts ||= code.op === '-' && isNumber(code.right, 1);
+        if (code.is === 'text') subtracts ||= isNumber(code.parts[1], -1);
+        if (code.is === 'call' && /^(h?set|p?setex)$/.test(verbOfCall(code, code.name) ?? ''))
+          written.push(keyNameOf(code, language));
+      });
+      return subtracts ? written : [];
+    }),
+  );
+}
+
+export function literalsOf(code: Code): string[] {
+  if (code.is === 'constant') return typeof code.value === 'string' ? [code.value] : [];
+  if (code.is === 'list')
+    return code.items.every(({ is }) => is === 'constant') ? code.items.flatMap(literalsOf) : [];
+  return code.is === 'text' || (code.is === 'binary' && code.op === '.')
+    ? parts(code).flatMap(literalsOf)
+    : [];
+}
+
+/** The script as a candidate, at the line of its first write, or nothing. */
+export function scriptCandidate(file: string, script: string, name: string): Candidate[] {
+  const pattern = patternOfScript(script);
+  if (pattern === undefined) return [];
+  const line =
+    1 +
+    Math.max(
+      0,
+      script.split('\n').findIndex((text) => /['"]([hmp]*set|[zs]add|h?incr|decr)/i.test(text)),
+    );
+  return [
+    {
+      file,
+      line,
+      pattern,
+      timeout: timeoutOfScript(script),
+      key: name,
+      function: '',
+      script,
+      source: script,
+    },
+  ];
+}
+
+const SET_NX_CALL = /(\.|->|::)((set_?nx|setIfAbsent)\w*\(|set\(.{0,200}\bnx\b)/i;
+/** A REST API such as Upstash's takes the command as a path, or as an array in the body. */
+const SET_NX_PATH = /['"`/](setnx\/|set\/.{0,200}[/?&]nx\b)/i;
+const SET_NX_ARRAY = /\[\s*['"](setnx['"]|set['"].{0,200}['"]nx['"])/i;
+const HTTP = /\bfetch\(|axios|requests\.|httpx|REST_(API_)?URL/;
+
+/** The lines that look like SET NX: a safety net for syntax errors and for syntax that is not translated. */
+export function textCandidates(file: string, text: string): Candidate[] {
+  const code = text.replace(/(?<=^|\s|\*\/)\/\*[\s\S]*?\*\//g, (comment) => comment.replace(/./g, ''));
+  const forms = [SET_NX_CALL, SET_NX_PATH, ...(HTTP.test(code) ? [SET_NX_ARRAY] : [])];
+  return code.split('\n').flatMap((line, i): Candidate[] =>
+    forms.some((form) => form.test(line)) && !/^\s*(\/\/|#|--|>>>|\/?\*)/.test(line)
+      ? [
+          {
+            file,
+            line: i + 1,
+            pattern: 'set-nx',
+            timeout: /['"/][ep]x(['"]\s*,|\/)|\b[ep]x\W{1,6}[1-9]/i.test(line) ? 'yes' : 'unknown',
+            key: '',
+            function: '',
+          },
+        ]
+      : [],
+  );
+}
