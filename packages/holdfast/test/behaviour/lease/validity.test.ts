@@ -78,6 +78,12 @@ describe('after a blocked event loop', () => {
       return typeof value === 'function' ? value.bind(target) : value;
     },
   };
+  const WRAPPING: ProxyHandler<AbortSignal> = {
+    get(target, key, receiver) {
+      const value: unknown = typeof key === 'string' ? Reflect.get(target, key, receiver) : undefined;
+      return typeof value === 'function' ? async () => value.call(target) : value;
+    },
+  };
   const checks: Record<string, (lease: Lease, signal: AbortSignal) => boolean | Promise<boolean>> = {
     isHeld: (lease) => !lease.isHeld,
     lost: (lease) => lease.lost?.reason === 'expired',
@@ -87,6 +93,8 @@ describe('after a blocked event loop', () => {
     'aborted of a Proxy': (_, signal) => new Proxy(signal, {}).aborted,
     'throwIfAborted() of a Proxy': (_, signal) => throws(() => new Proxy(signal, {}).throwIfAborted()),
     'aborted of a Proxy that binds methods': (_, signal) => new Proxy(signal, BINDING).aborted,
+    'aborted of a Proxy that wraps methods and knows no symbols': (_, signal) =>
+      new Proxy(signal, WRAPPING).aborted === true,
     'aborted of an object that inherits from the signal': (_, signal) => Object.create(signal).aborted,
     'renew()': async (lease) => (await lease.renew()) === 'lost',
     'detach()': (lease) => throws(() => lease.detach()),
