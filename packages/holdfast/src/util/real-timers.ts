@@ -33,7 +33,10 @@ export function nextTurnInMemory(callback: () => void): void {
   else realImmediate(callback);
 }
 
-/** Resolves when the event loop has left its I/O phase, even under a test's fake timers. */
+/** Resolves when the event loop has left its I/O phase, even if a test has stopped the global timers. */
 export function nextTurn(): Promise<void> {
-  return new Promise((resolve) => (isFake(setImmediate) ? realImmediate(resolve) : setImmediate(resolve)));
+  return new Promise((resolve) => {
+    setImmediate(resolve);
+    realImmediate(resolve);
+  });
 }

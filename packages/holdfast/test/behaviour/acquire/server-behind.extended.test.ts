@@ -1,4 +1,5 @@
 /** Flow control with real clients. `simulation/flow-*.test.ts` have its rules. */
+import { mock } from 'node:test';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { eventually, startServer } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
@@ -35,6 +36,7 @@ async function patientInstance() {
   const holdfast = new Holdfast(client, { waitMs: 120_000, ttlMs: 120_000, commandTimeoutMs: 120_000 });
   onTestFinished(async () => {
     vi.useRealTimers();
+    mock.timers.reset();
     await holdfast.close();
     await end();
     await server[Symbol.asyncDispose]();
@@ -56,9 +58,12 @@ test('a burst on a near server starts no more than one group of 2,000 jobs in a 
   expect(most).toBeLessThan(2_600);
 });
 
-test('a burst of several groups finishes under fake timers', async () => {
+test.for([
+  ['Vitest', () => vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate'] })],
+  ['node:test', () => mock.timers.enable({ apis: ['setImmediate'] })],
+] as const)('a burst of several groups finishes under the fake timers of %s', async ([, stopTimers]) => {
   const holdfast = await patientInstance();
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate'] });
+  stopTimers();
   const calls = Array.from({ length: 3_000 }, (_, i) => holdfast.lock(`order:${i}`).use(() => 'done'));
   expect(new Set(await Promise.all(calls))).toEqual(new Set(['done']));
 });
