@@ -108,6 +108,18 @@ describe('a server that replies', () => {
 });
 
 describe('a group', () => {
+  it('may exceed 2,000 callers if they have all called before the first reply', { tags: ['extended'] }, () =>
+    Congestion.play(async (world) => {
+      world.roundTripMs = 300;
+      await using holdfast = new Holdfast(world.clients());
+      const startedAt: number[] = [];
+      const work = () => startedAt.push(performance.now());
+      await Promise.all(world.burst(6_000, (name) => holdfast.lock(name).use(work)));
+      const inOneGroup = (at: number) => startedAt.filter((other) => Math.abs(other - at) < 150).length;
+      expect(inOneGroup(startedAt.at(-1) as number)).toBeGreaterThan(2_000);
+    }),
+  );
+
   it('takes no extra callers after a stall, which says nothing about the distance', () =>
     Congestion.play(async (world) => {
       world.roundTripMs = 20;

@@ -48,7 +48,7 @@ describe('a measured server', () => {
 
   it('is overdue 750 ms after its usual round trip, which a group updates, unlike its distance', () => {
     const server = new MeasuredServer();
-    expect([server.overdueMs, server.distanceMs]).toEqual([Infinity, 0]);
+    expect([server.overdueMs, server.distanceMs]).toEqual([Infinity, undefined]);
     for (const roundTripMs of [30, 20, 400]) server.recordReply({ ...PROMPT, roundTripMs }, NOW);
     expect([server.overdueMs, server.distanceMs]).toEqual([770, 20]);
     server.recordGroupPing(900);

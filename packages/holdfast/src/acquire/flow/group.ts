@@ -24,8 +24,8 @@ export interface Round {
   readonly costMs?: number | undefined;
   /** Whether `tookMs` includes a stall or an old backlog, and so says nothing about the next group. */
   readonly wasDelayed?: boolean;
-  /** The round trip without any backlog. */
-  readonly distanceMs?: number;
+  /** The round trip without any backlog. If that is unknown, the server counts as distant. */
+  readonly distanceMs?: number | undefined;
   /** How many more calls may be sent to a server that is refusing them all. */
   readonly room?: number;
 }

@@ -101,9 +101,9 @@ export class MeasuredServer {
     return this.usualMs + MAX_LAG_MS;
   }
 
-  /** The round trip without any backlog; 0 before the first reply. */
-  get distanceMs(): number {
-    return this.shortestMs < Infinity ? this.shortestMs : 0;
+  /** The round trip without any backlog; unknown if all calls so far have come before the first reply. */
+  get distanceMs(): number | undefined {
+    return this.shortestMs < Infinity ? this.shortestMs : undefined;
   }
 
   /** @param nextPingMs the round trip of the ping after the overdue one */
