@@ -36,7 +36,7 @@ export const sha1 = (script: string): string => crypto().hash('sha1', script);
 
 /**
  * A transient error that the core must not retry, which it knows by the prefix `ERR`. The drop-in's retry
- * settings apply instead.
+ * settings apply instead. For the same reason, flow control holds nobody for a LOADING or BUSY.
  */
 class FinalError extends ServerRefusedError {
   /** Private, so that logging this error does not print the command's arguments. */
