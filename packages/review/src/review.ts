@@ -18,6 +18,7 @@ import { withCandidates } from './inventory/inventory.ts';
 import { Sites } from './inventory/sites.ts';
 import { hasUncheckedCall } from './inventory/unchecked-calls.ts';
 import { unreadScripts } from './inventory/unread-scripts.ts';
+import { handedOn } from './rules/handed-on.ts';
 import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { judgeUnsentScripts, withCommandsJudgedByText } from './rules/judge-by-text.ts';
@@ -38,7 +39,10 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
   const interpreter = new Interpreter(symbols, callGraph);
   const decorators = tracedDecorators(units, interpreter);
   const sites = new Sites(units, symbols);
-  const reach = new Reach((fn) => sites.usesOf(fn).map((use) => `${use.fn.unit.path}:${use.line}`));
+  const reach = new Reach(
+    (fn) => sites.usesOf(fn).map((use) => `${use.fn.unit.path}:${use.line}`),
+    handedOn(units),
+  );
   const paths: Path[] = [];
   const record = (found: readonly Path[]): void => {
     reach.add(found);

@@ -89,6 +89,50 @@ def nightly():
     expect(await findingsOf(text)).toEqual(['no-expiry likely']);
   });
 
+  const PYTHON = `def run_locked(name, job, ttl=None):
+    token = uuid4()
+    if ttl:
+        won = redis.set("lock:" + name, token, nx=True, ex=ttl)
+    else:
+        won = redis.setnx("lock:" + name, token)
+    if won:
+        job()
+        redis.eval(${UNLOCK}, 1, "lock:" + name, token)
+
+def nightly():
+    run_locked("backup", back_up, 60)
+`;
+  const CALLED = HELPER + job('backup', ', 9000');
+  const USE = "\nexport const restore = () => take('lock:b', id);";
+
+  test.for([
+    ['is passed as a callback', { 'a.js': `${CALLED}\nretry(lock, 'lock:b', id);` }],
+    ['is bound', { 'a.js': `${CALLED}\nconst take = lock.bind(null);${USE}` }],
+    ['is imported with as', { 'a.js': CALLED, 'b.js': `import { lock as take } from './a.js';${USE}` }],
+    [
+      'is required by another name',
+      { 'a.js': CALLED, 'b.js': `const { lock: take } = require('./a');${USE}` },
+    ],
+    ['is exported with as', { 'a.js': CALLED, 'index.js': "export { lock as take } from './a.js';" }],
+    [
+      'is a default export',
+      { 'a.js': CALLED.replace('export', 'export default'), 'b.js': `import take from './a.js';${USE}` },
+    ],
+    ['runs in a thread', { 'a.py': `${PYTHON}\nThread(target=run_locked, args=("b", restore)).start()` }],
+    ['is registered with a framework', { 'a.py': `@app.task\n${PYTHON}` }],
+  ] as const)('is likely if its function also %s', async ([, files]) => {
+    const { findings } = await scanFiles(files);
+    expect(findings).toMatchObject([{ fault: 'no-expiry', sure: 'likely' }]);
+  });
+
+  test.for([
+    ['its function is exported by name', `${CALLED}\nmodule.exports = { lock, unlock };`],
+    ['its function is in a list of exports', `${CALLED.replace('export ', '')}\nexport { lock };`],
+    ['a variable has the name of its function', `${CALLED}\nfunction show(lock) { print(lock); }`],
+  ] as const)('stays a possible lock if %s', async ([, text]) => {
+    expect(await findingsOf(text)).toEqual([]);
+  });
+
   test.for(['no-expiry', 'possible-lock'])('is silenced by holdfast-ignore %s', async (name) => {
     const text = HELPER.replace('COMMENT', `holdfast-ignore ${name}: unused`) + job('backup', ', 9000');
     const done = await scanFiles({ 'a.js': text });

@@ -77,7 +77,10 @@ export function judgeUnsentScripts(
       paths,
       () => [],
       () => false,
-      new Reach(() => []),
+      new Reach(
+        () => [],
+        () => false,
+      ),
     )
       .filter((verdict) => !mayLimitRate(verdict, paths))
       .flatMap((verdict) =>

@@ -7,7 +7,7 @@ import { callStack, type Event } from '../analysis/values/event.ts';
 import type { Fn } from '../syntax/code.ts';
 import { locationId } from './location.ts';
 
-/** `unknown`: no traced caller takes the branch, but there is a call that was not traced. */
+/** `unknown`: no traced caller takes the branch, but there may be a call that was not traced. */
 type Branch = 'taken' | 'untaken' | 'unknown';
 
 /** `file:line` of every call that may be of this function, traced or not. */
@@ -17,6 +17,7 @@ const DECISIVE = /^(acquire|delete|release|expire)$/;
 
 export class Reach {
   readonly #callsOf: CallsOf;
+  readonly #isHandedOn: (fn: Fn) => boolean;
   /** For each `file:line` of a command or of a call that leads to one, the entry points that get there. */
   readonly #entries = new Map<string, Set<Fn>>();
   /** For each function, the other entry points that lead to it. */
@@ -24,8 +25,9 @@ export class Reach {
   /** `file:line name` of the traced calls. One that leads to another function of that name is no doubt. */
   readonly #traced = new Set<string>();
 
-  constructor(callsOf: CallsOf) {
+  constructor(callsOf: CallsOf, isHandedOn: (fn: Fn) => boolean) {
     this.#callsOf = callsOf;
+    this.#isHandedOn = isHandedOn;
   }
 
   /** Takes the paths without a command too, since a caller may skip the lock altogether. */
@@ -50,7 +52,7 @@ export class Reach {
     // Functions that only call each other have no caller either.
     if (callers.flat().every((caller) => entries.includes(caller))) return 'taken';
     const isFullyTraced = (fn: Fn): boolean =>
-      this.#callsOf(fn).every((line) => this.#traced.has(`${line} ${fn.name}`));
+      this.#callsOf(fn).every((line) => this.#traced.has(`${line} ${fn.name}`)) && !this.#isHandedOn(fn);
     return entries.every(isFullyTraced) ? 'untaken' : 'unknown';
   }
 

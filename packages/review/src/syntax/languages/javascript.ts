@@ -232,6 +232,9 @@ export const JAVASCRIPT: Rules = {
     noteRenamed(tree, reader);
     return nothing(tree, reader);
   },
+  // Without an alias, it only repeats a name.
+  export_specifier: (tree, reader) =>
+    field(tree, 'alias') ? reader.block(named(tree), tree.line) : nothing(tree, reader),
   member_expression: member,
   subscript_expression: (tree, reader) => ({
     is: 'index',
