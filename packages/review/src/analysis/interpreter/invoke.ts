@@ -1,6 +1,7 @@
 /** Inlines a function defined in the reviewed files. */
 
 import type { Fn } from '../../syntax/code.ts';
+import { DURATION } from '../../vocabulary.ts';
 import { mergePaths, type Outcome } from '../values/outcome.ts';
 import type { Scope, State } from '../values/scope.ts';
 import { type Arg, NULL, unknown, type Value } from '../values/value.ts';
@@ -68,10 +69,13 @@ export function invoke(
             ...(unnamed.length > i && { exact: true }),
           }
         : { is: 'object', entries: named.map((one) => [one.name ?? '', one.value]) });
+    // A Ruby block follows the last argument, but does not stand for a duration that was left out.
+    const isBlock =
+      fn.unit.language === 'ruby' && unnamed[i]?.value === block && DURATION.test(parameter.name);
     const value =
       rest ??
       named.find(({ name }) => name === parameter.name)?.value ??
-      unnamed[i]?.value ??
+      (isBlock ? undefined : unnamed[i]?.value) ??
       (parameter.byDefault && interpreter.names.constant(parameter.byDefault, fn.unit, fn.owner));
     // JavaScript passes `undefined` for an omitted argument. A callback without arguments has an unknown
     // caller.
