@@ -5,6 +5,7 @@ import { findFiles } from './files/find.ts';
 import { mayUseFrameworkCache } from './files/framework.ts';
 import type { Unlisted } from './files/list.ts';
 import { load, type Source } from './files/load.ts';
+import { namesMentioned } from './files/mentions.ts';
 import type { Skipped } from './files/read.ts';
 import type { DetailedFinding, InventoryEntry } from './finding.ts';
 import { readableKey } from './inventory/keys.ts';
@@ -64,12 +65,16 @@ export async function scan(
   let analysed = 0;
   // Analysed separately, so that a mock does not resolve a call in production code, and a test's cleanup is
   // not mistaken for a release.
-  const verdicts = groupBy(sources, ({ context }) => context)
+  const reviewed = groupBy(sources, ({ context }) => context)
     .flatMap((group) =>
       reviewSources(group, usesDjango, () => progress?.('analysing', analysed++, sources.length)),
     )
-    .map((verdict) => unlessUntaken(unlessDisowned(verdict, byPath), byPath))
-    .sort(byLocation);
+    .map((verdict) => unlessDisowned(verdict, byPath));
+  const calledElsewhere = await namesMentioned(
+    reviewed.flatMap(({ untakenIn = [] }) => untakenIn),
+    files.filter(({ path, context }) => context === undefined && !byPath.has(path)),
+  );
+  const verdicts = reviewed.map((one) => unlessUntaken(one, byPath, calledElsewhere)).sort(byLocation);
   progress?.('analysing', sources.length, sources.length);
 
   const [findings, inTests, silenced]: [DetailedFinding[], DetailedFinding[], DetailedFinding[]] = [
@@ -164,9 +169,16 @@ function unlessDisowned(verdict: Verdict, byPath: ReadonlyMap<string, Source>): 
 /**
  * An acquire without an expiry that no caller reaches is only a possible lock. If a comment silences its
  * finding, it stays one, so that the comment keeps its effect.
+ *
+ * @param calledElsewhere the functions that may have a caller in a file that was not parsed
  */
-function unlessUntaken(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
-  const endless = verdict.isUntaken && verdict.violations.find(({ fault }) => fault === 'no-expiry');
+function unlessUntaken(
+  verdict: Verdict,
+  byPath: ReadonlyMap<string, Source>,
+  calledElsewhere: ReadonlySet<string>,
+): Verdict {
+  const isUntaken = verdict.untakenIn?.every((name) => !calledElsewhere.has(name));
+  const endless = isUntaken && verdict.violations.find(({ fault }) => fault === 'no-expiry');
   if (!endless || silenceFor(endless, byPath)?.reason) return verdict;
   const { note: _, ...rest } = verdict;
   return {

@@ -119,6 +119,13 @@ def nightly():
       { 'a.js': CALLED.replace('export', 'export default'), 'b.js': `import take from './a.js';${USE}` },
     ],
     ['runs in a thread', { 'a.py': `${PYTHON}\nThread(target=run_locked, args=("b", restore)).start()` }],
+    [
+      'is called in a file that does not mention a lock',
+      {
+        'a.py': PYTHON.replaceAll('run_locked', 'run_once'),
+        'b.py': 'from a import run_once\nrun_once("restore", restore)',
+      },
+    ],
     ['is registered with a framework', { 'a.py': `@app.task\n${PYTHON}` }],
   ] as const)('is likely if its function also %s', async ([, files]) => {
     const { findings } = await scanFiles(files);
@@ -132,6 +139,35 @@ def nightly():
   ] as const)('stays a possible lock if %s', async ([, text]) => {
     expect(await findingsOf(text)).toEqual([]);
   });
+
+  test.for([
+    ['ttl: nil', [{ fault: 'no-expiry', sure: 'certain', line: 6 }]],
+    ['ttl = nil', [{ fault: 'no-expiry', sure: 'certain', line: 6 }]],
+    ['ttl: 30', []],
+  ] as const)(
+    'is judged by the default %s, and not by the block of a Ruby caller',
+    async ([ttl, expected]) => {
+      const { findings } = await scanFiles({
+        'a.rb': `def with_lock(name, ${ttl})
+  token = SecureRandom.uuid
+  won = if ttl
+    redis.set("lock:#{name}", token, nx: true, ex: ttl)
+  else
+    redis.setnx("lock:#{name}", token)
+  end
+  return unless won
+  yield
+  redis.eval(${UNLOCK}, keys: ["lock:#{name}"], argv: [token])
+end
+
+def nightly
+  with_lock("backup") { back_up }
+end
+`,
+      });
+      expect(findings).toMatchObject(expected);
+    },
+  );
 
   test.for(['no-expiry', 'possible-lock'])('is silenced by holdfast-ignore %s', async (name) => {
     const text = HELPER.replace('COMMENT', `holdfast-ignore ${name}: unused`) + job('backup', ', 9000');

@@ -39,8 +39,8 @@ export type Verdict = Classification & {
   readonly isJudgedByText?: true;
   /** None of its findings is `certain`; see `traced.ts`. */
   readonly isUntraced?: boolean;
-  /** The acquire is in a branch that no caller takes. */
-  readonly isUntaken?: boolean;
+  /** The functions that lead to the acquire, if it is in a branch that none of their callers takes. */
+  readonly untakenIn?: readonly string[] | undefined;
   /** For a possible lock. */
   readonly priority?: Priority;
   readonly expiry?: Expiry | undefined;
@@ -141,7 +141,7 @@ export function judge(
         kind: isSlot(lock) ? 'semaphore' : 'lock',
         timeout,
         isUntraced: !isLockTraced(lock, reach),
-        isUntaken: reach.branchOf(acquire) === 'untaken',
+        untakenIn: reach.untakenIn(acquire),
         check: holds.find((hold) => hold.acquire.check)?.acquire.check,
         expiry: expiryOfLock(lock),
         ...(isJudged && note && { note }),

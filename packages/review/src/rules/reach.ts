@@ -56,6 +56,12 @@ export class Reach {
     return entries.every(isFullyTraced) ? 'untaken' : 'unknown';
   }
 
+  /** The names of the functions that lead to this command, if no caller takes its branch. */
+  untakenIn(event: Event): string[] | undefined {
+    if (this.branchOf(event) !== 'untaken') return undefined;
+    return [...(this.#entries.get(locationId(event)) ?? [])].map(({ name }) => name);
+  }
+
   #addCommand(event: Event, entry: Fn): void {
     for (const { scope, line } of callStack(event)) {
       const id = `${scope.unit.path}:${line}`;
