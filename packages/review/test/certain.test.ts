@@ -89,6 +89,86 @@ def nightly():
     expect(await findingsOf(text)).toEqual(['no-expiry likely']);
   });
 
+  const PYTHON = `def run_locked(name, job, ttl=None):
+    token = uuid4()
+    if ttl:
+        won = redis.set("lock:" + name, token, nx=True, ex=ttl)
+    else:
+        won = redis.setnx("lock:" + name, token)
+    if won:
+        job()
+        redis.eval(${UNLOCK}, 1, "lock:" + name, token)
+
+def nightly():
+    run_locked("backup", back_up, 60)
+`;
+  const CALLED = HELPER + job('backup', ', 9000');
+  const USE = "\nexport const restore = () => take('lock:b', id);";
+
+  test.for([
+    ['is passed as a callback', { 'a.js': `${CALLED}\nretry(lock, 'lock:b', id);` }],
+    ['is bound', { 'a.js': `${CALLED}\nconst take = lock.bind(null);${USE}` }],
+    ['is imported with as', { 'a.js': CALLED, 'b.js': `import { lock as take } from './a.js';${USE}` }],
+    [
+      'is required by another name',
+      { 'a.js': CALLED, 'b.js': `const { lock: take } = require('./a');${USE}` },
+    ],
+    ['is exported with as', { 'a.js': CALLED, 'index.js': "export { lock as take } from './a.js';" }],
+    [
+      'is a default export',
+      { 'a.js': CALLED.replace('export', 'export default'), 'b.js': `import take from './a.js';${USE}` },
+    ],
+    ['runs in a thread', { 'a.py': `${PYTHON}\nThread(target=run_locked, args=("b", restore)).start()` }],
+    [
+      'is called in a file that does not mention a lock',
+      {
+        'a.py': PYTHON.replaceAll('run_locked', 'run_once'),
+        'b.py': 'from a import run_once\nrun_once("restore", restore)',
+      },
+    ],
+    ['is registered with a framework', { 'a.py': `@app.task\n${PYTHON}` }],
+  ] as const)('is likely if its function also %s', async ([, files]) => {
+    const { findings } = await scanFiles(files);
+    expect(findings).toMatchObject([{ fault: 'no-expiry', sure: 'likely' }]);
+  });
+
+  test.for([
+    ['its function is exported by name', `${CALLED}\nmodule.exports = { lock, unlock };`],
+    ['its function is in a list of exports', `${CALLED.replace('export ', '')}\nexport { lock };`],
+    ['a variable has the name of its function', `${CALLED}\nfunction show(lock) { print(lock); }`],
+  ] as const)('stays a possible lock if %s', async ([, text]) => {
+    expect(await findingsOf(text)).toEqual([]);
+  });
+
+  test.for([
+    ['ttl: nil', [{ fault: 'no-expiry', sure: 'certain', line: 6 }]],
+    ['ttl = nil', [{ fault: 'no-expiry', sure: 'certain', line: 6 }]],
+    ['ttl: 30', []],
+  ] as const)(
+    'is judged by the default %s, and not by the block of a Ruby caller',
+    async ([ttl, expected]) => {
+      const { findings } = await scanFiles({
+        'a.rb': `def with_lock(name, ${ttl})
+  token = SecureRandom.uuid
+  won = if ttl
+    redis.set("lock:#{name}", token, nx: true, ex: ttl)
+  else
+    redis.setnx("lock:#{name}", token)
+  end
+  return unless won
+  yield
+  redis.eval(${UNLOCK}, keys: ["lock:#{name}"], argv: [token])
+end
+
+def nightly
+  with_lock("backup") { back_up }
+end
+`,
+      });
+      expect(findings).toMatchObject(expected);
+    },
+  );
+
   test.for(['no-expiry', 'possible-lock'])('is silenced by holdfast-ignore %s', async (name) => {
     const text = HELPER.replace('COMMENT', `holdfast-ignore ${name}: unused`) + job('backup', ', 9000');
     const done = await scanFiles({ 'a.js': text });
