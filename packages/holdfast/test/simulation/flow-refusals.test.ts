@@ -111,6 +111,33 @@ describe('a server that refuses', () => {
       expect(await call).toBe('done');
     }));
 
+  it('is blamed for its refusal, not for silence, after a blocked event loop', () =>
+    Congestion.play(async (world) => {
+      world.roundTripMs = 100;
+      const holdfast = await world.open();
+      world.refuse('LOADING', 10_000);
+      await callMany(world, 540, holdfast);
+      await sleep(1_000);
+      // The reply to this ping is read only after the call.
+      for (world.sent.length = 0; !world.sent.some(isPing); ) await sleep(1);
+      world.block(600);
+      await sleep(1);
+      const call = holdfast.lock('held').acquire({ maxOutageMs: 20 });
+      await expect(call).rejects.toMatchObject({ reply: 'LOADING' });
+    }));
+
+  it('is not blamed for its refusal once the connection is lost', () =>
+    Congestion.play(async (world) => {
+      const client = Object.assign(world.clients()[0] as Client, { isDisconnected: () => !!world.rejection });
+      const holdfast = await world.open({}, [client]);
+      world.refuse('LOADING', 10_000);
+      await callMany(world, 540, holdfast);
+      world.rejection = new Error('The client is offline');
+      await sleep(10);
+      expect(await outcomeOf(holdfast.lock('held').acquire({ maxOutageMs: 20 }))).toBe('ConnectionError');
+      world.rejection = undefined;
+    }));
+
   it('gets no more pings after close(), which ends the held calls', () =>
     Congestion.play(async (world) => {
       const holdfast = await world.open();
