@@ -118,6 +118,11 @@ def nightly():
       'is a default export',
       { 'a.js': CALLED.replace('export', 'export default'), 'b.js': `import take from './a.js';${USE}` },
     ],
+    [
+      'is called by a string',
+      { 'a.js': CALLED, 'b.js': "import * as all from './a.js';\nall['lock']('lock:b', id);" },
+    ],
+    ['is looked up by a string', { 'a.py': `${PYTHON}\ngetattr(jobs, "run_locked")("b", restore)` }],
     ['runs in a thread', { 'a.py': `${PYTHON}\nThread(target=run_locked, args=("b", restore)).start()` }],
     [
       'is called in a file that does not mention a lock',

@@ -24,8 +24,6 @@ export function handedOn(units: readonly Unit[]): (fn: Fn) => boolean {
 /** The names that the file uses without calling them, other than its variables and its exports. */
 function valuesIn(unit: Unit): string[] {
   const names: string[] = [];
-  // These languages refer to a method by a symbol or a string.
-  const hasStringCallables = unit.language === 'ruby' || unit.language === 'php';
   const visit = (code: Code, locals: ReadonlySet<string>): void => {
     if (code.is === 'function') {
       visitFunction(code.fn, locals);
@@ -33,7 +31,8 @@ function valuesIn(unit: Unit): string[] {
     }
     if (code.is === 'assign' && namesIn(code.target).includes('exports') && isPlainExport(code)) return;
     if (code.is === 'member' || (code.is === 'name' && !locals.has(code.name))) names.push(code.name);
-    if (code.is === 'constant' && hasStringCallables) names.push(String(code.value));
+    // A symbol or a string can name a function, as in `send(:lock)`, `getattr(o, 'lock')` or `o['lock']`.
+    if (code.is === 'constant') names.push(String(code.value));
     if (code.is === 'assign' && code.target.is === 'object')
       for (const [key, one] of code.target.entries) if (!keepsName(key, one)) names.push(...namesIn(key));
     for (const part of code.is === 'assign' ? [code.value] : parts(code)) visit(part, locals);
