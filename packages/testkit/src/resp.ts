@@ -26,8 +26,11 @@ export interface RespOptions {
   onMessage?: (message: Reply) => void;
 }
 
-interface PendingReply {
-  resolve(reply: Reply): void;
+/** One entry for all of its commands: with one for each, `shift` would make a long pipeline take quadratic time. */
+interface PendingPipeline {
+  readonly length: number;
+  readonly replies: Reply[];
+  resolve(replies: Reply[]): void;
   reject(error: Error): void;
 }
 
@@ -77,7 +80,7 @@ export class RespClient {
   readonly #timeoutMs: number;
   readonly #onMessage: ((message: Reply) => void) | undefined;
   readonly #parser = new RespParser();
-  readonly #waiting: PendingReply[] = [];
+  readonly #waiting: PendingPipeline[] = [];
 
   constructor(socket: Socket, timeoutMs: number, onMessage?: (message: Reply) => void) {
     this.#socket = socket;
@@ -105,18 +108,19 @@ export class RespClient {
   /** Sends all commands in one write; error replies are values in the result. */
   pipeline(commands: Arg[][]): Promise<Reply[]> {
     if (this.closed) return Promise.reject(new Error('connection closed'));
-    const replies = commands.map(() => this.#expect());
+    if (commands.length === 0) return Promise.resolve([]);
+    const replies = this.#expect(commands.length);
     this.#socket.ref();
     this.#socket.write(Buffer.concat(commands.map(encodeCommand)));
-    return this.#withTimeout(Promise.all(replies), commands[0]?.[0]);
+    return this.#withTimeout(replies, commands[0]?.[0]);
   }
 
   close(): void {
     this.#socket.destroy();
   }
 
-  #expect(): Promise<Reply> {
-    return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
+  #expect(length: number): Promise<Reply[]> {
+    return new Promise((resolve, reject) => this.#waiting.push({ length, replies: [], resolve, reject }));
   }
 
   async #withTimeout(replies: Promise<Reply[]>, name: Arg | undefined): Promise<Reply[]> {
@@ -140,9 +144,9 @@ export class RespClient {
   }
 
   #deliver(reply: Reply): void {
-    const waiting = this.#waiting.shift();
-    if (waiting) waiting.resolve(reply);
-    else this.#onMessage?.(reply);
+    const [oldest] = this.#waiting;
+    if (!oldest) this.#onMessage?.(reply);
+    else if (oldest.replies.push(reply) === oldest.length) this.#waiting.shift()?.resolve(oldest.replies);
   }
 
   #failAll(reason: Error): void {

@@ -68,6 +68,15 @@ describe('the client', () => {
     expect(replies).toEqual(['OK', 6, expect.any(ReplyError), ['6', null]]);
   });
 
+  test('a pipeline of 150,000 commands gets its replies within the default timeout', async () => {
+    const client = await connectResp({ port: server.port });
+    const replies = await client.pipeline(Array.from({ length: 150_000 }, (_, i) => ['ECHO', i]));
+    expect(replies).toHaveLength(150_000);
+    expect(replies.findIndex((reply, i) => reply !== String(i))).toBe(-1);
+    expect(await client.pipeline([])).toEqual([]);
+    client.close();
+  });
+
   test('messages on a subscribed connection go to onMessage', async () => {
     const messages: unknown[] = [];
     const client = await server.connect({ onMessage: (message) => messages.push(message) });
