@@ -126,6 +126,19 @@ describe('a server that refuses', () => {
       await expect(call).rejects.toMatchObject({ reply: 'LOADING' });
     }));
 
+  it.for([1, 20, 300])(
+    'is not blamed for its refusal once it is silent, with a maxOutageMs of %i',
+    (maxOutageMs) =>
+      Congestion.play(async (world) => {
+        const holdfast = await world.open();
+        world.refuse('LOADING', 10_000);
+        await callMany(world, 540, holdfast);
+        world.stall(3_000);
+        await sleep(700);
+        expect(await outcomeOf(holdfast.lock('held').acquire({ maxOutageMs }))).toBe('ConnectionError');
+      }),
+  );
+
   it('is not blamed for its refusal once the connection is lost', () =>
     Congestion.play(async (world) => {
       const client = Object.assign(world.clients()[0] as Client, { isDisconnected: () => !!world.rejection });
