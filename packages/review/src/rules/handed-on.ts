@@ -24,26 +24,27 @@ export function handedOn(units: readonly Unit[]): (fn: Fn) => boolean {
 /** The names that the file uses without calling them, other than its variables and its exports. */
 function valuesIn(unit: Unit): string[] {
   const names: string[] = [];
-  const visit = (code: Code, locals: ReadonlySet<string>): void => {
+  const visit = (code: Code, scopes: readonly ReadonlySet<string>[]): void => {
     if (code.is === 'function') {
-      visitFunction(code.fn, locals);
+      visitFunction(code.fn, scopes);
       return;
     }
     if (code.is === 'assign' && namesIn(code.target).includes('exports') && isPlainExport(code)) return;
-    if (code.is === 'member' || (code.is === 'name' && !locals.has(code.name))) names.push(code.name);
+    if (code.is === 'member' || (code.is === 'name' && !scopes.some((locals) => locals.has(code.name))))
+      names.push(code.name);
     // A symbol or a string can name a function, as in `send(:lock)`, `getattr(o, 'lock')` or `o['lock']`.
     if (code.is === 'constant') names.push(String(code.value));
     if (code.is === 'assign' && code.target.is === 'object')
       for (const [key, one] of code.target.entries) if (!keepsName(key, one)) names.push(...namesIn(key));
-    for (const part of code.is === 'assign' ? [code.value] : parts(code)) visit(part, locals);
+    for (const part of code.is === 'assign' ? [code.value] : parts(code)) visit(part, scopes);
   };
-  const visitFunction = (fn: Fn, outer: ReadonlySet<string>): void => {
+  const visitFunction = (fn: Fn, outer: readonly ReadonlySet<string>[]): void => {
     const own = [...fn.parameters, ...bareCalls(fn)].map(({ name }) => name);
-    visit(fn.body, new Set([...outer, ...own, ...localsIn(fn.body).keys()]));
+    visit(fn.body, [...outer, new Set([...own, ...localsIn(fn.body).keys()])]);
     names.push(...(fn.decoratedBy ?? []).flatMap(namesIn));
   };
-  visit(unit.top, new Set());
-  for (const fn of unit.functions) visitFunction(fn, new Set());
+  visit(unit.top, []);
+  for (const fn of unit.functions) visitFunction(fn, []);
   return names;
 }
 
