@@ -72,7 +72,10 @@ export async function scan(
     .map((verdict) => unlessDisowned(verdict, byPath));
   const calledElsewhere = await namesMentioned(
     reviewed.flatMap(({ untakenIn = [] }) => untakenIn),
-    files.filter(({ path, context }) => context === undefined && !byPath.has(path)),
+    [
+      ...files.filter(({ path, context }) => context === undefined && !byPath.has(path)),
+      ...unsupported.map((path) => ({ path, named: false })),
+    ],
   );
   const verdicts = reviewed.map((one) => unlessUntaken(one, byPath, calledElsewhere)).sort(byLocation);
   progress?.('analysing', sources.length, sources.length);

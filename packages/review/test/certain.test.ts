@@ -131,6 +131,10 @@ def nightly():
         'b.py': 'from a import run_once\nrun_once("restore", restore)',
       },
     ],
+    [
+      'is called in a language that is not supported',
+      { 'a.js': CALLED, 'b.vue': "<script>import { lock } from './a.js'; lock('b', id);</script>" },
+    ],
     ['is registered with a framework', { 'a.py': `@app.task\n${PYTHON}` }],
   ] as const)('is likely if its function also %s', async ([, files]) => {
     const { findings } = await scanFiles(files);
@@ -173,6 +177,43 @@ end
       expect(findings).toMatchObject(expected);
     },
   );
+
+  test.for([
+    ['a lambda', 'with_lock("backup", -> { 30 })'],
+    ['a lambda before a block', 'with_lock("backup", -> { 30 }) { back_up }'],
+  ] as const)('is not reported if a Ruby caller gives the duration as %s', async ([, call]) => {
+    const text = `def with_lock(name, ttl = nil)
+  token = SecureRandom.uuid
+  options = { nx: true }
+  options[:ex] = ttl.call if ttl
+  return unless redis.set("lock:#{name}", token, **options)
+  back_up
+ensure
+  redis.eval(${UNLOCK}, keys: ["lock:#{name}"], argv: [token])
+end
+
+def nightly
+  ${call}
+end
+`;
+    expect(await findingsOf(text, 'a.rb')).toEqual([]);
+  });
+
+  test('is not missing if it is set in a Ruby block whose parameter is named like a duration', async () => {
+    const text = `def traced(name, &lease_block)
+  lease_block.call
+end
+
+def nightly
+  token = SecureRandom.uuid
+  return unless redis.setnx("lock:backup", token)
+  traced("ttl") { redis.expire("lock:backup", 30) }
+  back_up
+  redis.eval(${UNLOCK}, keys: ["lock:backup"], argv: [token])
+end
+`;
+    expect(await findingsOf(text, 'a.rb')).toEqual(['expiry-in-second-step certain']);
+  });
 
   test.for(['no-expiry', 'possible-lock'])('is silenced by holdfast-ignore %s', async (name) => {
     const text = HELPER.replace('COMMENT', `holdfast-ignore ${name}: unused`) + job('backup', ', 9000');

@@ -5,7 +5,7 @@ import { readSource } from './read.ts';
 /** Those of the names that occur as an identifier in one of the files. */
 export async function namesMentioned(
   names: readonly string[],
-  files: readonly SourceFile[],
+  files: readonly Pick<SourceFile, 'path' | 'named'>[],
 ): Promise<Set<string>> {
   const [wanted, found] = [new Set(names), new Set<string>()];
   if (wanted.size === 0) return found;

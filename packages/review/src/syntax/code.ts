@@ -11,6 +11,8 @@ interface Node {
 
 export interface Argument {
   readonly name?: string;
+  /** A Ruby block, which follows the last argument. */
+  readonly isBlock?: true;
   readonly value: Code;
 }
 

@@ -49,7 +49,8 @@ export function call(interpreter: Interpreter, call: Call, state: State, scope: 
   return interpreter.all([...of, ...call.args.map(({ value }) => value)], state, scope, (values, next) => {
     const receiver = call.of ? values[0] : undefined;
     const args = call.args.map(
-      ({ name, value: { spread } }, i): Arg => ({
+      ({ name, isBlock, value: { spread } }, i): Arg => ({
+        ...(isBlock && { isBlock }),
         ...(name && { name }),
         ...(spread && { spread }),
         value: checked(values[i + of.length] ?? NULL, next),

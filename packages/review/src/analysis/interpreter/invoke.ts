@@ -70,8 +70,7 @@ export function invoke(
           }
         : { is: 'object', entries: named.map((one) => [one.name ?? '', one.value]) });
     // A Ruby block follows the last argument, but does not stand for a duration that was left out.
-    const isBlock =
-      fn.unit.language === 'ruby' && unnamed[i]?.value === block && DURATION.test(parameter.name);
+    const isBlock = unnamed[i]?.isBlock && parameter.byDefault !== undefined && DURATION.test(parameter.name);
     const value =
       rest ??
       named.find(({ name }) => name === parameter.name)?.value ??

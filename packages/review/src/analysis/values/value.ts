@@ -91,6 +91,8 @@ export type Value =
 export interface Arg {
   /** It stands for any number of arguments. */
   readonly spread?: true;
+  /** See `Argument`. */
+  readonly isBlock?: true;
   readonly name?: string;
   readonly value: Value;
 }
