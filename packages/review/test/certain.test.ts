@@ -181,6 +181,8 @@ end
   test.for([
     ['a lambda', 'with_lock("backup", -> { 30 })'],
     ['a lambda before a block', 'with_lock("backup", -> { 30 }) { back_up }'],
+    ['part of a splat before a block', 'with_lock(*settings) { back_up }'],
+    ['part of a splat before a forwarded block', 'with_lock(*settings, &work)'],
   ] as const)('is not reported if a Ruby caller gives the duration as %s', async ([, call]) => {
     const text = `def with_lock(name, ttl = nil)
   token = SecureRandom.uuid

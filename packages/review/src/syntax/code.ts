@@ -11,7 +11,7 @@ interface Node {
 
 export interface Argument {
   readonly name?: string;
-  /** A Ruby block, which follows the last argument. */
+  /** A Ruby block that follows a known number of arguments, so that any further ones were left out. */
   readonly isBlock?: true;
   readonly value: Code;
 }

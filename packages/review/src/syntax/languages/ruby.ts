@@ -39,7 +39,7 @@ function args(tree: Tree | undefined, reader: Reader): Argument[] {
           name: plain(reader.text(field(one, 'key'))),
           value: reader.code(field(one, 'value') ?? field(one, 'key')),
         }
-      : { value: reader.code(one), ...(one.type === 'block_argument' && { isBlock: true as const }) },
+      : { value: reader.code(one) },
   );
 }
 
@@ -93,7 +93,12 @@ const callRule: Rule = (tree, reader) => {
   // Unlike `x.to_i`, `x&.to_i` leaves a nil as it is.
   if (of && /^(to_[if]|seconds|minutes)$/.test(name) && reader.text(tree).endsWith(`&.${name}`))
     return reader.code(of);
-  const all: Argument[] = block ? [...given, { value: reader.code(block), isBlock: true }] : given;
+  const hasSplat = named(field(tree, 'arguments') ?? tree).some(({ type }) =>
+    /^(splat|forward)_argument$/.test(type),
+  );
+  const all: Argument[] = block
+    ? [...given, { value: reader.code(block), ...(!hasSplat && { isBlock: true }) }]
+    : given;
   const called = call(of && reader.code(of), name || '()', all, field(tree, 'method')?.line ?? tree.line);
   return name === 'new' && of
     ? ({ ...call(undefined, reader.text(of).split('::').at(-1) ?? '', all, tree.line), makes: true } as Code)
