@@ -48,6 +48,7 @@ test('a quick run fills the semaphore rows of the first table for both libraries
     ...(await freeSemaphore.run(settings)),
     ...(await busySemaphore.run(settings)),
   ]);
-  const figure = expect.stringMatching(/^\d/);
+  // Whether a figure is marked as noisy depends on the machine.
+  const figure = expect.stringMatching(/^(† )?\d/);
   expect(rows).toEqual(Array(6).fill([expect.stringContaining('semaphore'), figure, figure, '', '']));
 });
