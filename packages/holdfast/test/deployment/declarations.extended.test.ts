@@ -37,6 +37,7 @@ const VERSIONS = [
       '1.8.0',
       '1.9.0',
       '1.10.0',
+      '1.11.0',
     ] as const
   ).map((version) => ({
     version,
