@@ -63,6 +63,24 @@ test('a part of all() counts its validity from before its request, too', async (
   expect(lease.signal.reason).toMatchObject({ reason: 'expired' });
 });
 
+describe.each([
+  ['a lock', (one: Holdfast, name: string) => one.lock(name)],
+  ['a set', (one: Holdfast, name: string) => one.all([name, freshName()])],
+] as const)('the signal of %s', (_, primitive) => {
+  test.each([
+    ['released', false],
+    ['lost', true],
+  ])('keeps its state after a release with the outcome %s', async (outcome, isAborted) => {
+    const { holdfast, clock, name } = await setUp();
+    const lease = await primitive(holdfast, name).acquire();
+    const { signal } = lease;
+    if (isAborted) await server().command('SET', name, 'another holder');
+    expect([signal.aborted, await lease.release(), signal.aborted]).toEqual([false, outcome, isAborted]);
+    clock.block(TTL);
+    expect([signal.aborted, signal.reason instanceof LeaseLostError]).toEqual([isAborted, isAborted]);
+  });
+});
+
 describe('after a blocked event loop', () => {
   const throws = (call: () => unknown) => {
     try {
@@ -96,6 +114,12 @@ describe('after a blocked event loop', () => {
     'aborted of a Proxy that wraps methods and knows no symbols': (_, signal) =>
       new Proxy(signal, WRAPPING).aborted === true,
     'aborted of an object that inherits from the signal': (_, signal) => Object.create(signal).aborted,
+    'aborted of an object that has copied the getter': (_, signal) =>
+      Object.defineProperty({ aborted: false }, 'aborted', {
+        ...Object.getOwnPropertyDescriptor(signal, 'aborted'),
+      }).aborted,
+    'aborted of a Proxy with another target': (_, signal) =>
+      new Proxy({ aborted: false }, { get: (target, key) => Reflect.get(signal, key, target) }).aborted,
     'renew()': async (lease) => (await lease.renew()) === 'lost',
     'detach()': (lease) => throws(() => lease.detach()),
   };
