@@ -201,6 +201,30 @@ end
     expect(await findingsOf(text, 'a.rb')).toEqual([]);
   });
 
+  test.for([
+    ['[ttl.to_i, 30].max', 'yes'],
+    ['[ttl.to_i, ENV["TTL"].to_i].max', 'yes'],
+    ['[ttl, 30].compact.first', 'yes'],
+    ['[ttl, 30].compact.max', 'yes'],
+    ['[ttl, nil, 30].compact.first', 'yes'],
+    ['[ttl, settings.ttl].compact.first', 'unknown'],
+    ['[ttl.to_i, 0].max', 'no'],
+    ['[ttl, nil].compact.first', 'no'],
+  ] as const)('has the timeout of the Ruby fallback %s', async ([expiry, timeout]) => {
+    const text = `def with_lock(name, ttl = nil)
+  token = SecureRandom.uuid
+  return unless redis.set("lock:#{name}", token, nx: true, ex: ${expiry})
+  yield
+  redis.eval(${UNLOCK}, keys: ["lock:#{name}"], argv: [token])
+end
+
+def nightly
+  with_lock("backup") { back_up }
+end
+`;
+    expect((await scanFiles({ 'a.rb': text })).inventory).toMatchObject([{ timeout }]);
+  });
+
   test('is not missing if it is set in a Ruby block whose parameter is named like a duration', async () => {
     const text = `def traced(name, &lease_block)
   lease_block.call

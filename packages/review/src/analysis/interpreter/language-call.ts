@@ -3,6 +3,7 @@
 import type { Code } from '../../syntax/code.ts';
 import { compare, decide } from '../values/branches.ts';
 import { alwaysThrows, compared, known, presence } from '../values/builtins.ts';
+import { withFallback } from '../values/expiry-amount.ts';
 import type { Outcome } from '../values/outcome.ts';
 import type { Scope, State } from '../values/scope.ts';
 import { type Arg, NULL, unknown, type Value } from '../values/value.ts';
@@ -34,6 +35,8 @@ export function languageCall(
     return runExecutor(interpreter, first, state, scope, line);
   if (name === 'then' && of !== undefined && first?.is === 'settler')
     return on(NULL, settle(interpreter, first, of, state, scope, line));
+  if (of?.is === 'list' && scope.unit.language === 'ruby' && /^(compact|max)$/.test(name) && !first)
+    return on(withFallback(of));
   if (of !== undefined && /^(filter|sort|compact|flat|flatten)$/.test(name)) return on(of);
   if (of === undefined && alwaysThrows(name, scope.unit.language))
     return interpreter.run({ is: 'throw', line }, state, scope);

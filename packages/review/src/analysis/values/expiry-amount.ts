@@ -44,6 +44,14 @@ export function withDefault(value: Value, byDefault: Value | undefined): Value {
   );
 }
 
+/** Ruby's `[ttl, 30].compact` and `[ttl.to_i, 30].max` drop a nil `ttl`. A list without a fallback stays. */
+export function withFallback(list: Extract<Value, { is: 'list' }>): Value {
+  const items = list.items.filter((one) => one.is !== 'constant' || one.value !== null);
+  return items.map(amountOf).some((one) => one === 'positive' || one === 'number')
+    ? { ...list, items }
+    : list;
+}
+
 /** The value, with what the path's conditions say about it, as after `if (!ttl) throw …`. */
 export function checked(value: Value, state: State): Value {
   if (value.is !== 'unknown' || !DURATION.test(value.name)) return value;
