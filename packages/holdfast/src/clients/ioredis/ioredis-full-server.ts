@@ -1,10 +1,13 @@
 /**
  * Keeps the subscriber from taking the last free connection of a server at `maxclients` from the user's
  * client. The subscriber waits while the client is disconnected, but that still looks connected while a
- * refusal or a close is in transit. So a new link ends if the client's next reply is the server's refusal.
+ * refusal or a close is in transit. So a new link ends if the client is refused before its next reply.
  *
  * A waiter without a subscription is passed over. So the link ends for no other failure, and does not wait
  * for the client's handshake, which lasts as long as the server is loading.
+ *
+ * The client hides the refusal during most handshakes, so its socket is watched. With TLS, the server refuses
+ * before the TLS handshake, which looks like any other reset.
  */
 import type { Socket } from 'node:net';
 import type { Emitter } from '../drops.ts';
@@ -12,53 +15,63 @@ import type { Link, LinkEvents } from '../link.ts';
 
 const REFUSAL = '-ERR max number of clients';
 
+/** The links that have been opened since the client's last reply. They share one set of listeners. */
+interface NewLinks {
+  readonly links: Set<LinkEvents>;
+  stop(): void;
+}
+
+const watched = new WeakMap<Emitter, NewLinks>();
+
 export function yieldingTo(client: Emitter, open: (events: LinkEvents) => Link) {
   return (events: LinkEvents): Link => {
     const link = open(events);
-    const stop = onNextReply(client, (bytes) => {
-      if (String(bytes.slice(0, REFUSAL.length)) === REFUSAL)
-        events.lost(new Error('the server has no free connection for the client'));
-    });
+    const { links, stop } = watched.get(client) ?? watch(client);
+    links.add(events);
     return {
       ...link,
       destroy() {
-        stop();
+        if (links.delete(events) && links.size === 0) stop();
         link.destroy();
       },
     };
   };
 }
 
-/**
- * Passes on the next bytes that the client receives, on this connection or a later one. It reads the socket,
- * since the client hides a refusal during most handshakes. Returns a function that cancels this.
- */
-function onNextReply(client: Emitter, then: (bytes: Buffer | string) => void): () => void {
+function watch(client: Emitter): NewLinks {
+  const links = new Set<LinkEvents>();
   let removeListeners: (() => void) | undefined;
   function stop(): void {
     removeListeners?.();
-    removeListeners = undefined;
+    watched.delete(client);
   }
-  function received(bytes: Buffer | string): void {
+  function finish(isRefused: boolean): void {
+    const all = [...links];
+    links.clear();
     stop();
-    then(bytes);
+    if (isRefused)
+      for (const link of all) link.lost(new Error('the server has no connection for the client'));
   }
   function awaitConnection(): void {
-    stop();
+    removeListeners?.();
     client.on('connect', awaitReply);
     removeListeners = () => client.off('connect', awaitReply);
   }
   function awaitReply(): void {
-    stop();
+    removeListeners?.();
     const { stream } = client as { stream?: Socket };
     if (typeof stream?.on !== 'function') return; // a wrapped or mocked client
-    if (stream.destroyed) {
-      awaitConnection();
-      return;
-    }
-    stream.on('data', received).on('close', awaitConnection);
-    removeListeners = () => stream.off('data', received).off('close', awaitConnection);
+    const received = (bytes: Buffer | string) => finish(String(bytes.slice(0, REFUSAL.length)) === REFUSAL);
+    const closed = () => (wasClosedAtOnce(stream) ? finish(true) : awaitConnection());
+    stream.on('data', received).on('close', closed);
+    removeListeners = () => stream.off('data', received).off('close', closed);
   }
+  watched.set(client, { links, stop });
   awaitReply();
-  return stop;
+  return { links, stop };
+}
+
+/** A near server closes before the client has written its handshake, and Node then discards the refusal. */
+function wasClosedAtOnce({ bytesRead, errored }: Socket): boolean {
+  return bytesRead === 0 && (errored as NodeJS.ErrnoException | null)?.syscall === 'write';
 }
