@@ -1,13 +1,12 @@
 /**
  * Keeps the subscriber from taking the last free connection of a server at `maxclients` from the user's
- * client. The subscriber waits while the client is disconnected, but that still looks connected while a
- * refusal or a close is in transit. So a new link ends if the client is refused before its next reply.
+ * client. The subscriber waits while the client is disconnected, but that looks connected while a refusal is
+ * in transit. So a new link ends if the client's next reply is that refusal. The client hides it during most
+ * handshakes, so its socket is read.
  *
- * A waiter without a subscription is passed over. So the link ends for no other failure, and does not wait
- * for the client's handshake, which lasts as long as the server is loading.
- *
- * The client hides the refusal during most handshakes, so its socket is watched. With TLS, the server refuses
- * before the TLS handshake, which looks like any other reset.
+ * A waiter without a subscription is passed over. So the link does not wait for the client's handshake, which
+ * lasts as long as the server is loading, and ends for no other failure. That includes a refusal whose text
+ * is lost, as with TLS or after a failed write, since it looks like any other reset.
  */
 import type { Socket } from 'node:net';
 import type { Emitter } from '../drops.ts';
@@ -21,12 +20,15 @@ interface NewLinks {
   stop(): void;
 }
 
-const watched = new WeakMap<Emitter, NewLinks>();
+type Watchable = Emitter & { readonly options: object; readonly stream?: unknown };
 
-export function yieldingTo(client: Emitter, open: (events: LinkEvents) => Link) {
+/** By the client's options, which all of its wrappers share. */
+const watched = new WeakMap<object, NewLinks>();
+
+export function yieldingTo(client: Watchable, open: (events: LinkEvents) => Link) {
   return (events: LinkEvents): Link => {
     const link = open(events);
-    const { links, stop } = watched.get(client) ?? watch(client);
+    const { links, stop } = watched.get(client.options) ?? watch(client);
     links.add(events);
     return {
       ...link,
@@ -38,12 +40,13 @@ export function yieldingTo(client: Emitter, open: (events: LinkEvents) => Link) 
   };
 }
 
-function watch(client: Emitter): NewLinks {
+function watch(client: Watchable): NewLinks {
+  const { options } = client;
   const links = new Set<LinkEvents>();
   let removeListeners: (() => void) | undefined;
   function stop(): void {
     removeListeners?.();
-    watched.delete(client);
+    watched.delete(options);
   }
   function finish(isRefused: boolean): void {
     const all = [...links];
@@ -59,19 +62,15 @@ function watch(client: Emitter): NewLinks {
   }
   function awaitReply(): void {
     removeListeners?.();
-    const { stream } = client as { stream?: Socket };
+    const stream = client.stream as Socket | undefined;
     if (typeof stream?.on !== 'function') return; // a wrapped or mocked client
-    const received = (bytes: Buffer | string) => finish(String(bytes.slice(0, REFUSAL.length)) === REFUSAL);
-    const closed = () => (wasClosedAtOnce(stream) ? finish(true) : awaitConnection());
-    stream.on('data', received).on('close', closed);
-    removeListeners = () => stream.off('data', received).off('close', closed);
+    // Later on a connection, the text could be part of a value.
+    const received = (bytes: Buffer | string) =>
+      finish(stream.bytesRead === bytes.length && String(bytes).startsWith(REFUSAL));
+    stream.on('data', received).on('close', awaitConnection);
+    removeListeners = () => stream.off('data', received).off('close', awaitConnection);
   }
-  watched.set(client, { links, stop });
+  watched.set(options, { links, stop });
   awaitReply();
   return { links, stop };
-}
-
-/** A near server closes before the client has written its handshake, and Node then discards the refusal. */
-function wasClosedAtOnce({ bytesRead, errored }: Socket): boolean {
-  return bytesRead === 0 && (errored as NodeJS.ErrnoException | null)?.syscall === 'write';
 }
