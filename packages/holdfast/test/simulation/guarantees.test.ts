@@ -70,20 +70,19 @@ const PRIMITIVES: Primitive[] = [
     use: (holdfast, options, work) => holdfast.semaphore('pool', { limit: 2, ...options }).use(work),
     rival: allPermits,
     capacity: 2,
-    lacks: ['cooldownMs'],
   },
   {
     name: 'writer',
     use: (holdfast, options, work) => holdfast.readWrite('doc', options).write.use(work),
     rival: (holdfast, options) => holdfast.readWrite('doc').read.acquire(options),
-    lacks: ['localTurns', 'cooldownMs', 'minHoldMs'],
+    lacks: ['localTurns', 'minHoldMs'],
   },
   {
     name: 'reader',
     use: (holdfast, options, work) => holdfast.readWrite('doc', options).read.use(work),
     rival: writer,
     capacity: Infinity,
-    lacks: ['localTurns', 'cooldownMs', 'minHoldMs'],
+    lacks: ['localTurns', 'minHoldMs'],
   },
   {
     name: 'all() of locks',

@@ -7,6 +7,7 @@ import { readWriteContract } from './read-write-contract.ts';
 import { recipesContract } from './recipes-contract.ts';
 import { semaphoreContract } from './semaphore-contract.ts';
 import { severalContract } from './several-contract.ts';
+import { sharedCooldownContract } from './shared-cooldown-contract.ts';
 import { wakeUpContract } from './wake-up-contract.ts';
 
 export function contract(
@@ -20,6 +21,7 @@ export function contract(
   severalContract(title, start);
   adoptionContract(title, start, slots !== 'any' && readsAndWrites);
   cooldownContract(title, start, slots === 'any');
+  sharedCooldownContract(title, start, slots !== 'any' && readsAndWrites);
   recipesContract(title, start, slots === 'any');
   // A quorum has no read-write lock.
   if (slots !== 'any' && readsAndWrites) readWriteContract(title, start);

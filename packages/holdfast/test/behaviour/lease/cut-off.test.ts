@@ -1,6 +1,7 @@
 /** A lease that ends while its work may still be running keeps its cooldown. */
 import { describe, expect, test } from 'vitest';
-import { Holdfast, type Lock, MemoryServer } from '../../../src/index.ts';
+import { eventually } from '../../../../testkit/src/index.ts';
+import { Holdfast, type Lock, type LockOptions, MemoryServer } from '../../../src/index.ts';
 import { withResolvers } from '../../../src/util/resolvers.ts';
 import { controlled, serversForFile, stoppedClock, TTL } from '../support/controlled.ts';
 import { abortedAt } from '../support/events.ts';
@@ -39,6 +40,18 @@ async function expectCooldown(holdfast: Holdfast, name: string): Promise<void> {
   expect(freeAgainInMs).toBeLessThanOrEqual(COOLDOWN.cooldownMs + 1);
 }
 
+test('a semaphore or read-write lock cools down for an hour at most, since its key has to outlive that', async () => {
+  const { holdfast } = await controlled(server());
+  const longest = { ttlMs: 86_400_000, cooldownMs: 3_600_000 };
+  const [permits, doc] = [freshName(), freshName()];
+  await holdfast.semaphore(permits, { limit: 1, ...longest }).acquire();
+  await holdfast.readWrite(doc, longest).write.acquire();
+  for (const name of [permits, doc])
+    expect(await server().command('PTTL', name)).toBeGreaterThan(longest.ttlMs + longest.cooldownMs);
+  expect(() => holdfast.semaphore(permits, { cooldownMs: 3_600_001 })).toThrow(RangeError);
+  expect(() => holdfast.readWrite(doc, { cooldownMs: 3_600_001 })).toThrow(RangeError);
+});
+
 describe.each([
   { place: 'in memory', open: inMemory },
   { place: 'on a server', open: onServer },
@@ -70,6 +83,77 @@ describe.each([
     clock.advance(60_000);
     expect(await outcome).toMatchObject({ reason: 'max-hold' });
     await expectCooldown(there, name);
+  });
+
+  describe('all()', () => {
+    const CUT_OFF = { ...COOLDOWN, maxHoldMs: 60_000 };
+
+    /** Ends the first part of a set a moment before the second, as their timers do. */
+    async function endFirst(first: LockOptions, second: LockOptions, afterMs: number, laterMs = 1_000) {
+      const clock = stoppedClock();
+      const [[here, there], a, b] = [await open(), freshName(), freshName()];
+      const [one, other] = [a, b].toSorted() as [string, string];
+      const blocker = await there.lock(other).acquire();
+      const acquiring = here.all([here.lock(one, first), here.lock(other, second)]).acquire();
+      await eventually(async () => (await there.inspect(other)).queueLength === 1);
+      await blocker.release();
+      const leases = await acquiring;
+      // The second lease is confirmed later, so without renewals it also ends later.
+      clock.advance(laterMs);
+      await leases.leases[1]?.renew();
+      clock.advance(afterMs - laterMs);
+      expect(leases.leases.map(({ isHeld }) => isHeld)).toEqual([false, true]);
+      await leases.release();
+      return await there.inspect(other);
+    }
+
+    test('a part that is about to expire with another is not released', async () => {
+      const options = { ...COOLDOWN, renew: false };
+      expect((await endFirst(options, options, TTL)).state).not.toBe('free');
+    });
+
+    test('a part that has just been renewed is freed if another has expired', async () => {
+      const options = { ...COOLDOWN, renew: false };
+      expect((await endFirst(options, options, TTL, TTL * 0.7)).state).toBe('free');
+    });
+
+    test('a part is freed if another has a shorter ttl, and has expired', async () => {
+      const options = { ...COOLDOWN, renew: false };
+      expect((await endFirst({ ...options, ttlMs: TTL * 0.8 }, options, TTL * 0.8)).state).toBe('free');
+    });
+
+    test('a part is freed if another has a shorter maxHoldMs, and is cut off', async () => {
+      expect((await endFirst(CUT_OFF, { ...CUT_OFF, maxHoldMs: 90_000 }, 60_000)).state).toBe('free');
+    });
+
+    test('a reentrant part cools down although the function has entered it again', async () => {
+      const [[here, there], names] = [await open(), [freshName(), freshName()]];
+      const locks = names.map((name) => here.lock(name, { ...COOLDOWN, reentrant: true }));
+      const work = async ({ signal }: { signal: AbortSignal }) => {
+        const aborted = abortedAt(signal);
+        for (const lock of locks) await lock.use(() => {});
+        await aborted;
+      };
+      await expect(here.all(locks).use(work, { maxHoldMs: 500 })).rejects.toMatchObject({
+        reason: 'max-hold',
+      });
+      for (const name of names) await expectCooldown(there, name);
+    });
+
+    test('a part that an outer call holds stays with that call', async () => {
+      const clock = stoppedClock();
+      const [[here, there], outerName, name] = [await open(), freshName(), freshName()];
+      const options = { ...COOLDOWN, renew: false, reentrant: true };
+      const outer = await here.lock(outerName, options).acquire();
+      const parts = [here.lock(outerName, options), here.lock(name, options)];
+      const leases = await here.all(parts).acquire({ within: outer });
+      clock.advance(1_000);
+      await outer.renew();
+      clock.advance(TTL - 1_000);
+      expect([await leases.release(), await leases.release()]).toEqual(['expired', 'expired']);
+      expect(await outer.release()).toBe('released');
+      expect((await there.inspect(outerName)).state).toBe('free');
+    });
   });
 
   test('work that finishes during the drain leaves none', async () => {

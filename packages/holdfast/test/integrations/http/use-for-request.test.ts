@@ -79,6 +79,21 @@ describe.each([
     expect([await call, await body, await isHeld()]).toEqual([true, 'first,last', false]);
   });
 
+  it.each([
+    ['has ended', 0],
+    ['is cut off', 1],
+  ])("applies a semaphore's cooldown only if needed: the response %s", async (_, cooling) => {
+    const { response } = await arrive();
+    const name = `seats:${process.hrtime.bigint()}`;
+    const seats = holdfast.semaphore(name, { limit: 1, cooldownMs: LONG, maxHoldMs: cooling ? 500 : LONG });
+    const write = () => (cooling ? response.write('first,') : response.end());
+    await useForRequest(seats, response, write).catch((error) =>
+      expect(error).toBeInstanceOf(LeaseLostError),
+    );
+    const seen = await seats.inspect();
+    expect([seen.leases.length, seen.cooling.length]).toEqual([0, cooling]);
+  });
+
   it.each(['has been answered', 'has left'])('holds it for a function whose client %s', async (how) => {
     const { response, leave } = await arrive();
     const work = withResolvers<void>();

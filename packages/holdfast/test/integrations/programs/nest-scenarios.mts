@@ -156,6 +156,23 @@ const scenarios: Record<string, (argument: string) => Promise<unknown>> = {
     return orders.steps;
   },
 
+  async cooldown() {
+    @Injectable()
+    class Calls {
+      @Limited('returned', { limit: 2, cooldownMs: LONG }) async quick() {}
+      @Limited('cutOff', { limit: 2, cooldownMs: LONG, maxHoldMs: 500 }) async slow() {
+        await once(currentLease().signal, 'abort');
+      }
+    }
+    const app = await boot([Calls]);
+    await Promise.all([app.get(Calls).quick(), outcome(app.get(Calls).slow())]);
+    const cooling = async (name: string) =>
+      (await app.get(Holdfast).semaphore(name).inspect()).cooling.length;
+    const seen = { returned: await cooling('returned'), cutOff: await cooling('cutOff') };
+    await app.close();
+    return seen;
+  },
+
   async consumers() {
     const app = await boot([Lazy]);
     const lazy = app.get(Lazy);

@@ -2,7 +2,7 @@
 -- that the permits are free. Returns the lease's token and, if `slotted` is '1', the list of its slots.
 --
 -- The token is max(last + 1, microseconds since the epoch). The key lives 26 hours from the first grant of
--- each hour, so it outlives every lease, which lasts 24 hours at most.
+-- each hour, so it outlives every lease, which lasts 25 hours at most with its cooldown.
 --
 -- `semaphore` is what the script knows about the key. This function keeps it up to date:
 --   key
