@@ -1,8 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
-import { beforeAll, expect, it, vi } from 'vitest';
+import { Worker } from 'node:worker_threads';
+import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { eventually, startProxy, startServer } from '../../../../testkit/src/index.ts';
 import {
   AcquireTimeoutError,
@@ -55,6 +57,33 @@ it('sends as many commands for 1,000 callers as for one, and one for a kept resu
   expect([await commands('lone', 1), await commands('burst', 1_000), await commands('burst', 1_000)]).toEqual(
     [5, 5, 1],
   );
+});
+
+it.each([
+  ['alone', 0],
+  ['beside another command', 1],
+])('has written its release when it resolves with a shared result, %s', async (_, others) => {
+  await using runner = await open(server.port, LONG_TIMEOUTS);
+  const { name, outcome, finish } = await running(runner.holdfast);
+  // The thread stops its event loop once it has the result, as the idle threads of piscina do.
+  const gate = new Int32Array(new SharedArrayBuffer(4));
+  const workerData = { port: server.port, name, others, gate };
+  const thread = new Worker(new URL('../programs/paused-flight.mjs', import.meta.url), { workerData });
+  onTestFinished(async () => void (await thread.terminate()));
+  await queued(runner.holdfast, name);
+  const [waiter] = (await runner.holdfast.inspect(name)).queue;
+  await eventually(async () =>
+    String(await server.command('PUBSUB', 'CHANNELS')).includes(`${waiter?.waiter.clientId}`),
+  );
+  // It is blocked meanwhile, so that it is handed the lock before it can read the result.
+  thread.postMessage('block');
+  await once(thread, 'message');
+  finish('shared');
+  await outcome;
+  Atomics.store(gate, 0, 1);
+  Atomics.notify(gate, 0);
+  expect(await once(thread, 'message')).toEqual(['shared']);
+  await eventually(async () => (await server.command('EXISTS', name)) === 0);
 });
 
 it('notifies every waiting process, without passing the lock along', async () => {
