@@ -185,6 +185,14 @@ describe.concurrent('running work', () => {
     expect(await service.holds('report')).toBe(false);
   });
 
+  test('of an instance that is closed in beforeDrain can take the locks of another', async () => {
+    await using service = await start(['twoInstances']);
+    await service.signal();
+    service.send('finish');
+    expect(await service.end()).toEqual(CLEAN);
+    expect(await service.orders()).toBe(1);
+  });
+
   test('is cut off by a later Ctrl-C', async () => {
     await using service = await start(['job']);
     await eventually(() => !service.running || !process.kill(service.pid, 'SIGINT'));
@@ -236,6 +244,68 @@ describe.concurrent('a call that is waiting at the signal', () => {
     await service.signal();
     await service.waitFor((message) => message === 'finite: ClosedError', 30_000);
     expect(await service.end()).toEqual(CLEAN);
+  });
+});
+
+const CUT_OFF = /^holdfast: the process is exiting .* the work that holds "report"[^\n]*\n$/;
+
+describe.concurrent('another handler that ends the process', () => {
+  test.for(['exitsAtOnce', 'exitsSoon'])('is reported in one line: %s', async (part) => {
+    await using service = await start([part, 'job']);
+    process.kill(service.pid, 'SIGTERM');
+    expect(await service.end()).toEqual({ code: 0, stderr: expect.stringMatching(CUT_OFF) });
+  });
+
+  test('is not reported if no work is running', async () => {
+    await using service = await start(['exitsAtOnce']);
+    process.kill(service.pid, 'SIGTERM');
+    expect(await service.end()).toEqual(CLEAN);
+  });
+
+  test('is not reported after the drain', async () => {
+    await using service = await start(['exitsAfterClosing', 'job']);
+    await service.signal();
+    service.send('finish');
+    expect(await service.end()).toEqual(CLEAN);
+    expect(service.stdout).toBe('finished\n');
+  });
+
+  test('is not reported without a signal', async () => {
+    await using service = await start(['exitsWithoutSignal', 'job']);
+    service.send('exit');
+    expect(await service.end()).toEqual(CLEAN);
+  });
+});
+
+describe.concurrent('node:cluster', () => {
+  async function startPrimary(followsGuide: boolean) {
+    const prefix = `service${++services}`;
+    const args = [JSON.stringify({ port: redis.port, prefix, followsGuide })];
+    const primary = startWorker(new URL('./programs/shutdown-cluster.mjs', import.meta.url), { args });
+    const workers = await primary.waitFor<number[]>(Array.isArray);
+    const finish = () => redis.command('SET', `${prefix}-finish`, 1);
+    const locks = () => redis.command('KEYS', `${prefix}/*:report`);
+    return Object.assign(primary, { workers, finish, locks });
+  }
+
+  test.for(['SIGTERM', 'SIGINT'])("the guide's primary lets its workers finish after %s", async (signal) => {
+    await using primary = await startPrimary(true);
+    // A terminal sends Ctrl-C to every process.
+    for (const pid of [primary.pid, ...(signal === 'SIGINT' ? primary.workers : [])])
+      process.kill(pid, signal);
+    await eventually(() => primary.stdout === 'stopping\n'.repeat(2));
+    await primary.finish();
+    await primary.waitFor(() => false).catch(() => {});
+    expect({ code: (await primary.exited).code, stderr: primary.stderr }).toEqual(CLEAN);
+    expect(primary.stdout).toBe('stopping\n'.repeat(2) + 'finished\n'.repeat(2));
+    expect(await primary.locks()).toEqual([]);
+  });
+
+  test('workers that exit with their primary name the work that is cut off', async () => {
+    await using primary = await startPrimary(false);
+    process.kill(primary.pid, 'SIGTERM');
+    await eventually(() => primary.stderr.match(/^holdfast: .* holds "report"/gm)?.length === 2);
+    expect(await primary.locks()).toHaveLength(2);
   });
 });
 

@@ -43,7 +43,8 @@ let shutdown: ProcessShutdown | undefined;
  *
  * After `graceMs`, it writes what is unfinished to stderr and exits with code 1, and the remaining locks
  * expire. If a hook throws, the error is logged, the shutdown continues, and the exit code is 1. Repeated
- * signals are ignored, except that a SIGINT after the first second exits with code 130.
+ * signals are ignored, except that a SIGINT after the first second exits with code 130. If another signal
+ * handler ends the process first, one line on stderr names the work that is cut off.
  *
  * Returns a signal that aborts with a `ClosedError` when the shutdown begins.
  * @throws TypeError or RangeError for an unsupported server or a bad option

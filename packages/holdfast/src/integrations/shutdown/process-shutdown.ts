@@ -37,10 +37,18 @@ export class ProcessShutdown {
   private finished: Promise<void> = Promise.resolve();
   /** When the exit is forced, by `performance.now()`. It is `Infinity` until the first signal. */
   private deadlineAt = Infinity;
+  private hasSeenSignal = false;
 
   constructor() {
     setMaxListeners(0, this.stopping.signal);
-    process.on('SIGTERM', () => this.begin()).on('SIGINT', () => this.begin());
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+      // This listener goes first, since an earlier handler may exit before `begin` is called.
+      process.prependOnceListener(signal, () => {
+        this.hasSeenSignal = true;
+      });
+      process.on(signal, () => this.begin());
+    }
+    process.on('exit', this.reportEarlyExit);
   }
 
   add(service: Service): AbortSignal {
@@ -109,21 +117,42 @@ export class ProcessShutdown {
     this.runningSteps.splice(this.runningSteps.indexOf(name), 1);
   }
 
+  /**
+   * Names the running work if another signal handler, such as a framework's, ends the process. A worker of
+   * node:cluster gets no signal if its primary exits: it exits as soon as their channel has closed.
+   */
+  private readonly reportEarlyExit = (): void => {
+    if (!this.hasSeenSignal && process.connected !== false) return;
+    const locks = describeWork(sessionsOf(this.services).filter(({ closed }) => !closed));
+    if (locks === '') return;
+    const remedy = this.hasSeenSignal
+      ? 'if another signal handler exits, let it await holdfast.close({ drainMs }) first'
+      : 'let the parent process pass its signal on, and wait for this one';
+    console.error(
+      `holdfast: the process is exiting without a complete shutdown, and cuts off the work that holds ${locks}; ${remedy}`,
+    );
+  };
+
   /** Writes to stderr, since a warning or an asynchronous logger would not be flushed before the exit. */
   private exit(code: number, what: string): void {
     const steps = [...new Set(this.runningSteps)].join(' and ');
     const sessions = sessionsOf(this.services);
-    const locks = sessions.flatMap((session) => session.running.describe() || []).join(', ');
+    const locks = describeWork(sessions);
     let message = `holdfast: the shutdown ${what}`;
     if (steps) message += ` while waiting for ${steps}`;
     else if (sessions.every((session) => session.closed))
       message += ' because something keeps the process alive; close clients, pools and timers in afterDrain';
     if (locks) message += `; cutting off the work that holds ${locks}`;
     console.error(message);
-    process.exit(code);
+    process.off('exit', this.reportEarlyExit).exit(code);
   }
 }
 
 function sessionsOf(services: readonly Service[]): Session[] {
   return [...new Set(services.map(({ holdfast }) => internalsOf(holdfast).context.session))];
+}
+
+/** The quoted names of the locks whose work is running. Empty if there are none. */
+function describeWork(sessions: readonly Session[]): string {
+  return sessions.flatMap(({ running }) => running.describe() || []).join(', ');
 }

@@ -141,6 +141,23 @@ const PARTS = {
       // A busy process sees the repeat late.
       queueMicrotask(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100));
     }),
+  exitsAtOnce: () => process.on('SIGTERM', () => process.exit(0)),
+  exitsSoon: () => process.on('SIGTERM', () => setTimeout(() => process.exit(0), 50)),
+  exitsAfterClosing: () =>
+    process.on('SIGTERM', () => holdfast.close({ drainMs: LONG }).then(() => process.exit(0))),
+  exitsWithoutSignal: () => void released.then(() => process.exit(0)),
+  // A job of one instance that takes a lock of another, after the signal.
+  twoInstances: () =>
+    new Promise((started) => {
+      const jobs = new Holdfast(redis, { prefix: `${prefix}-jobs`, ttlMs: LONG });
+      options.beforeDrain = () => jobs.close({ drainMs: LONG });
+      void jobs.lock('report').use(async () => {
+        started();
+        await released;
+        await sleep(200);
+        await order();
+      });
+    }),
   earlierCall: () => shutDownGracefully(holdfast, { afterDrain: () => redis.disconnect() }),
   lateStart() {
     options.server = createServer(handle);
