@@ -100,12 +100,10 @@ function usageOf({ acquire, holds, won, keys, elsewhere }: Lock): Usage {
     ).length + Number(takesFirstFreeSlot(acquire));
   const refused = holds.filter(({ got }) => got === 'no');
   const completed = won.filter((hold) => !hold.failed && !hold.truncated);
-  const released = completed.some(releases);
-  // An exit that no releasing holder reaches gives up early, as an exception does.
-  const givesUp = ({ exits, result }: Hold): boolean =>
-    exits && !completed.some((other) => releases(other) && other.result === result);
+  const releasing = completed.filter(releases);
+  const released = releasing.length > 0;
   const keepers = completed.filter(
-    (hold) => !releases(hold) && !hold.readsKey && hold.ends === 'return' && !givesUp(hold),
+    (hold) => !releases(hold) && !hold.readsKey && hold.ends === 'return' && !givesUp(hold, releasing),
   );
   const kept = keepers.some((hold) => hold.works.size > 0);
   const alwaysReleased =
@@ -138,6 +136,15 @@ function usageOf({ acquire, holds, won, keys, elsewhere }: Lock): Usage {
     handedOver,
     overwritten,
   };
+}
+
+/**
+ * An exit that no releasing holder reaches gives up early, as an exception does. But if only failures delete
+ * the key, any other exit keeps it on purpose, so that the job does not run again.
+ */
+function givesUp({ exits, reportsFailure, result }: Hold, releasing: readonly Hold[]): boolean {
+  const isRollback = releasing.length > 0 && releasing.every((other) => other.reportsFailure);
+  return exits && (reportsFailure || !isRollback) && !releasing.some((other) => other.result === result);
 }
 
 /** The evidence for a lock, less the evidence against it. */

@@ -2,10 +2,11 @@
 import type { Fn } from '../../syntax/code.ts';
 import { walk } from '../../syntax/walk.ts';
 import { exitOf } from '../symbols/exits.ts';
+import { compare, decide } from '../values/branches.ts';
 import type { Event } from '../values/event.ts';
 import type { Outcome } from '../values/outcome.ts';
-import { events, type Scope, type State } from '../values/scope.ts';
-import { NULL } from '../values/value.ts';
+import { answered, events, type Scope, type State } from '../values/scope.ts';
+import { identity, NULL, truth, type Value } from '../values/value.ts';
 import { marked } from './exits-after-error.ts';
 import type { Interpreter, Path } from './interpreter.ts';
 import type { Attempt, Invocation } from './invocation.ts';
@@ -25,14 +26,42 @@ export function progressOf(paths: readonly Path[]): number {
   }, 0);
 }
 
-export function exitCall({ interpreter, call, state, scope }: Invocation): Attempt {
+export function exitCall(invocation: Invocation): Attempt {
+  const { interpreter, call, state, scope } = invocation;
   const exit = exitOf(call, scope, interpreter.symbols);
   if (exit === undefined) return undefined;
   if (interpreter.passesEarlyExits && !mayBeRefused(events(state))) return undefined;
   const { line } = call;
   const stopped = marked(interpreter, 'stop', line, state, scope);
   const halted = state.halted || exit === 'halts';
-  return [{ how: 'throw', value: { is: 'exit', line }, state: { ...stopped, halted } }];
+  const value: Value = { is: 'exit', line, fails: reportsFailure(invocation) };
+  return [{ how: 'throw', value, state: { ...stopped, halted } }];
+}
+
+const ALWAYS_FAILS = /^(abort|panic|fatal|failfast)/i;
+/** The name of a status, as in `EXIT_FAILURE` and `os.EX_SOFTWARE`, or the message of PHP's `die`. */
+const FAILURE = /fail|error|fatal|unable|can ?not|could ?not|\bEX_(?!OK)/i;
+
+/** Whether the exit is known to report a failure. */
+function reportsFailure({ call, args, state, scope }: Invocation): boolean {
+  if (ALWAYS_FAILS.test(call.name)) return true;
+  const status = args[0]?.value ?? NULL;
+  const { language } = scope.unit;
+  if (status.is === 'unknown') return FAILURE.test(status.name) || isKnownNonZero(status, state);
+  // Ruby's `exit(true)` is a success.
+  if (status.is === 'constant' && typeof status.value === 'boolean')
+    return status.value !== (language === 'ruby');
+  // PHP prints a string and exits with 0, whereas Python exits with 1.
+  const isMessage = status.is === 'text' || (status.is === 'constant' && typeof status.value === 'string');
+  return isMessage && language !== 'python' ? FAILURE.test(identity(status)) : truth(status) === true;
+}
+
+/** The path has passed `if (status)` or `if (status != 0)`. */
+function isKnownNonZero(status: Value, state: State): boolean {
+  return [...decide(status), ...(compare('!=', status, { is: 'constant', value: 0 }) ?? [])].some(
+    ({ yes, fact }) =>
+      yes && fact !== undefined && truth(answered(state, fact.name) ?? status) === fact.holds,
+  );
 }
 
 /** In nodes. A larger function is a program of its own, which would use up its caller's budget. */

@@ -33,9 +33,10 @@ export function mergePaths(outcomes: readonly Outcome[]): Outcome[] {
     said.is === 'constant' || said.is === 'reply' ? JSON.stringify(said) : shapeOf(said);
   const exact = uniqueBy((one) => `${one.how} ${value(one)} ${fingerprint(one.state)}`);
   if (exact.length <= MERGE_THRESHOLD) return exact;
+  const result = ({ value: said }: Outcome) => (said.is === 'exit' ? shapeOf(said) : truth(said));
   const merged = uniqueBy(
     (one) =>
-      `${one.how} ${truth(one.value)} ${one.state.steps?.fingerprint} ${one.state.failed} ${one.state.halted} ${one.state.expiries}`,
+      `${one.how} ${result(one)} ${one.state.steps?.fingerprint} ${one.state.failed} ${one.state.halted} ${one.state.expiries}`,
   );
   // An even sample: the first paths alone would all share the first branch.
   const stride = Math.ceil(merged.length / MAX_PATHS);

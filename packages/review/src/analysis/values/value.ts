@@ -84,8 +84,8 @@ export type Value =
   /** A (value, error) pair in Go. */
   | { readonly is: 'answer'; readonly value: Value; readonly error: Value }
   | { readonly is: 'error'; readonly nil?: boolean }
-  /** What a call such as `sys.exit()` throws. */
-  | { readonly is: 'exit'; readonly line: number }
+  /** What a call such as `sys.exit()` throws. `fails`: its status is known to report a failure. */
+  | { readonly is: 'exit'; readonly line: number; readonly fails: boolean }
   | { readonly is: 'instance'; readonly class: Class; readonly args: readonly Arg[]; readonly scope: Scope }
   /** An object of a client or library, whose construction is known. */
   | {
@@ -212,6 +212,8 @@ export function shapeOf(value: Value): string {
       return `made ${value.args.length}`;
     case 'library lock':
       return `library lock ${value.check !== undefined}`;
+    case 'exit':
+      return `exit ${value.fails}`;
     default:
       return value.is;
   }
