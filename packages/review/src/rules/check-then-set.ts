@@ -56,10 +56,12 @@ export function withCheckThenSet(paths: readonly Path[]): readonly Path[] {
 
 const impliesHeld = (event: Event): boolean =>
   event.what === 'present' ||
+  (event.what === 'clock' && event.server === 'early') ||
   (event.what === 'compare' && event.same) ||
   (event.what === 'limit' && event.taken === true);
 const impliesFree = (event: Event): boolean =>
   event.what === 'absent' ||
+  (event.what === 'clock' && event.server === 'late') ||
   (event.what === 'compare' && !event.same) ||
   (event.what === 'limit' && event.taken === false);
 
@@ -111,6 +113,9 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
   const keyWords = words(event.key.replace(SYMBOLIC_PART, ' '), location.keyName);
   const write: CheckedWrite = { event, swaps, after, name: words(location.function), keyWords };
   if (hasOtherPurpose(write) || !isUsedAsLock(write)) return undefined;
+  // A rate limit also waits for a stored time, and is also acquired.
+  if (check.what === 'clock' && !LOCK.test(words(keyWords, write.name, location.scope.class?.name)))
+    return undefined;
   if (!hasLockKey(write) && fillsCache(event, events.slice(0, at), check)) return undefined;
   const isAtomic =
     swaps ||

@@ -19,8 +19,9 @@ import { ignoresRefusal } from './refusal.ts';
 import type { Violation } from './rule.ts';
 import { RULES } from './rules.ts';
 import { type Semaphore, semaphoresOf } from './semaphore.ts';
+import { withServerDeadlines } from './server-deadlines.ts';
 import { additionsAsPushes } from './set-pools.ts';
-import { timeoutOf } from './timeout.ts';
+import { isClientClock, timeoutOf } from './timeout.ts';
 import { isLockFaultTraced, isLockTraced, isSemaphoreFaultTraced, isSemaphoreTraced } from './traced.ts';
 
 /** How much speaks for a possible lock being one. */
@@ -74,7 +75,9 @@ function noteOn({ acquire, holds, elsewhere }: Lock): string | undefined {
   if (acquire.racy) return 'it is checked and set by two commands, so two processes can both acquire it';
   if (ignoresRefusal(holds))
     return 'the work seems to run even if the lock is refused; check how the reply is used';
-  const accesses = [...holds, elsewhere].flatMap(({ deletes, expires }) => [...deletes, ...expires]);
+  const accesses = [...holds, elsewhere]
+    .flatMap(({ deletes, expires }) => [...deletes, ...expires])
+    .filter(({ clock }) => clock === undefined || isClientClock(clock));
   const sites = groupBy(accesses, ({ event }) => locationId(event));
   if (sites.some((site) => site.every(({ guard }) => guard === 'unclear')))
     return 'its value is read before it is deleted or extended, but the check was not understood';
@@ -110,6 +113,7 @@ export function judge(
   const changes = [...new Set(interpreted.flatMap(({ events }) => events.filter(isChange)))];
   const paths = groupBy(withFlagResets(interpreted), ({ entry }) => entry)
     .map((own) => withCounterStarts(own, changes))
+    .map(withServerDeadlines)
     .flatMap(withCheckThenSet);
   const withPushes = additionsAsPushes(paths);
   const semaphores = semaphoresOf(paths.map(withPushes), (entry, keys) =>

@@ -11,6 +11,7 @@ import { framesOf, locationId, locationOf } from './location.ts';
 import type { Attempts } from './lock.ts';
 import { attemptsOf, type Entry, type Outage } from './permit-attempts.ts';
 import { isChange, isLimitOn, isPush, type Use, undoes, usesOf } from './permit-use.ts';
+import { isClientClock } from './timeout.ts';
 
 export interface Semaphore extends Attempts {
   readonly uses: readonly Use[];
@@ -66,7 +67,9 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
     const related = context.filter(
       (event) => onKey(event) || locationOf(event).scope.fn === locationOf(change).scope.fn,
     );
-    const local = related.filter(({ what }) => what === 'clock' || what === 'clean');
+    const local = related.filter(
+      (event) => event.what === 'clean' || isClientClock(event) || (event.what === 'clock' && onKey(event)),
+    );
     const prunes = local.length > 0 || change.how === 'counter' ? local : cleanups.filter(onKey);
     const entries = groupBy(site, ({ siblings }) => siblings).map(
       ([use]): Entry => ({ paths: use.siblings, event: use.change }),

@@ -12,22 +12,36 @@
 import { callStack, type Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';
+import { RELEASE } from '../vocabulary.ts';
 import type { Access, Hold } from './hold.ts';
+import { callersOf } from './location.ts';
 import type { Lock } from './lock.ts';
 
 /** The EXPIRE commands after the acquire, except repairs of a missing expiry. */
 export const expiries = (hold: Hold): Access[] => hold.expires.filter(({ ttl }) => ttl === undefined);
 
-/** The comparison with the client's clock, if that is what ends the lock. */
-export function clockOf({ holds, won, elsewhere }: Lock): Event | undefined {
+/** The comparisons with a clock that end the lock. */
+function clocksOf({ holds, won, elsewhere }: Lock): Event[] {
   // The comparison on a refused path is the one that takes the lock over.
-  return [...holds.filter(({ got }) => got === 'no'), ...won, elsewhere].flatMap(({ clocks }) => clocks)[0];
+  // A crashed holder runs no release, so a deadline that only the release checks ends nothing.
+  return [
+    ...holds.filter(({ got }) => got === 'no').flatMap(({ clocks }) => clocks),
+    ...won.flatMap(({ clocks, before }) =>
+      clocks.filter((one) => isClientClock(one) || before.includes(one)),
+    ),
+    ...elsewhere.clocks.filter((one) => isClientClock(one) || !RELEASE.test(callersOf(one))),
+  ];
 }
+
+export const isClientClock = (event: Event): boolean => event.what === 'clock' && event.server === undefined;
+
+/** The comparison with the client's clock, if that is what ends the lock. */
+export const clockOf = (lock: Lock): Event | undefined => clocksOf(lock).find(isClientClock);
 
 /** `yes` only if every path sets an expiry, and `no` if some caller never does. */
 export function timeoutOf(lock: Lock): Timeout {
   const { won } = lock;
-  if (clockOf(lock)) return 'yes';
+  if (clocksOf(lock).length > 0) return 'yes';
   const contexts = groupBy(won, ({ entry }) => entry);
   const separately = won.some((hold) => hold.acquire.timeout === 'no' && expiries(hold).length > 0);
   const isEndless = (holds: readonly Hold[]): boolean =>

@@ -169,11 +169,21 @@ export class Sender {
       (one): Outcome => ({
         how: 'on',
         value: asReply(scope, scriptReply(one.value)),
-        state: { ...one.state, group: state.group },
+        state: { ...this.#withReply(one, inner), group: state.group },
       }),
     );
     // Any script may be an acquire that gets no reply. The rules drop this event if no path acquires here.
     return /set/i.test(source) ? [...mergePaths(ended), failure()] : mergePaths(ended);
+  }
+
+  /** After a comparison with the server's clock, the reply tells a takeover from a refusal. */
+  #withReply({ value, state }: Outcome, script: Scope): State {
+    const comparesTime = events(state).some(
+      ({ what, atomic }) => what === 'server-time' && atomic === state.group?.id,
+    );
+    if (!comparesTime || value.is !== 'constant') return state;
+    const reply = identity(value);
+    return this.#interpreter.note(state, script, script.fn.line, { what: 'script-reply', key: '', reply });
   }
 
   /** A request that may be an acquire gets no reply. */

@@ -45,7 +45,9 @@ export function decide(given: Value): readonly Branch[] {
 function existence({ key, exists }: Value & { is: 'stored' }, yes: boolean): Effect {
   return {
     event:
-      exists === 'field' ? { what: 'compare', key, same: yes } : { what: yes ? 'present' : 'absent', key },
+      exists === 'field'
+        ? { what: 'compare', key, same: yes, ofField: true }
+        : { what: yes ? 'present' : 'absent', key },
   };
 }
 
@@ -69,7 +71,7 @@ export function compare(op: string, left: Value, right: Value): readonly Branch[
   const [a, b] = [plain(left), plain(right)];
   const error = [left, right].find((one) => one.is === 'error');
   if (error !== undefined && isEquality(op)) return forOperator(op, [errorIs(error, error === left ? b : a)]);
-  const onKey = compareExistence(op, a, b) ?? compareStoredOrder(op, a, b);
+  const onKey = compareExistence(op, a, b) ?? compareServerTime(op, a, b) ?? compareStoredOrder(op, a, b);
   if (onKey !== undefined) return onKey;
   if (a.is === 'remaining') return remaining(a, op, b);
   if (b.is === 'remaining') return remaining(b, OPPOSITE[op] ?? op, a);
@@ -87,6 +89,24 @@ function compareExistence(op: string, a: Value, b: Value): readonly Branch[] | u
   if (!read.exists && !(isEquality(op) && isOff)) return undefined;
   const whenPresent = isEquality(op) ? isOff !== (op === '==') : op.startsWith(read === a ? '>' : '<');
   return both((yes) => existence(read, yes === whenPresent));
+}
+
+/** `deadline < now` or `deadline - now > 0`, where `now` is the server's. */
+function compareServerTime(op: string, a: Value, b: Value): readonly Branch[] | undefined {
+  const [left, right] = [serverClockIn(a), serverClockIn(b)];
+  const clock = left ?? right;
+  if (clock === undefined || !(op in OPPOSITE)) return undefined;
+  if ([a, b].some((one) => contains(one, 'clock') || contains(one, 'count'))) return undefined;
+  const holdsIfLate = op.startsWith(left ? '>' : '<') !== (clock.subtracted === true);
+  const [key, comparison] = [storedIn(a) ?? storedIn(b) ?? '', Symbol(op)];
+  return both(
+    (yes): Effect => ({ event: { what: 'server-time', key, isLate: yes === holdsIfLate, comparison } }),
+  );
+}
+
+function serverClockIn(value: Value): (Value & { is: 'server clock' }) | undefined {
+  if (value.is === 'server clock') return value;
+  return value.is === 'text' ? value.parts.map(serverClockIn).find(Boolean) : undefined;
 }
 
 /** `get(key) < now` or `get(key) < limit`. A token may contain the time, so only an ordering uses the clock. */

@@ -95,10 +95,20 @@ export type Event =
   | (Common & { readonly what: 'caught'; readonly deliberate?: boolean })
   /** A branch on whether the key exists. */
   | (Common & { readonly what: 'present' | 'absent' })
-  /** A branch on whether the stored value is the one that this process wrote. */
-  | (Common & { readonly what: 'compare'; readonly same: boolean })
-  /** A comparison of the stored value with the client's clock. */
-  | (Common & { readonly what: 'clock' })
+  /** A branch on whether the stored value is the one that this process wrote. `ofField`: HEXISTS decides it. */
+  | (Common & { readonly what: 'compare'; readonly same: boolean; readonly ofField?: true })
+  /** A comparison of the stored value with the client's clock, or else a branch of a deadline by the server's. */
+  | (Common & { readonly what: 'clock'; readonly server?: 'early' | 'late' })
+  /** A branch of any comparison with the server's clock. `server-deadlines.ts` finds the deadlines among them. */
+  | (Common & {
+      readonly what: 'server-time';
+      /** It is the branch that is taken once enough time has passed. */
+      readonly isLate: boolean;
+      /** Both branches have the same one. */
+      readonly comparison: symbol;
+    })
+  /** A script that has compared the server's clock ends with this constant. */
+  | (Common & { readonly what: 'script-reply'; readonly reply: string })
   /** A branch on the key's TTL. */
   | (Common & {
       readonly what: 'remaining';

@@ -59,7 +59,7 @@ export function joined(parts: readonly Value[]): Value {
   const isText = values.some(
     (one) => one.is === 'constant' && typeof one.value === 'string' && one.value !== '',
   );
-  const special = values.filter(({ is }) => SPECIAL.has(is));
+  const special = values.filter(isSpecial);
   const [first, step] = values;
   if (
     values.length === 2 &&
@@ -81,6 +81,15 @@ export function joined(parts: readonly Value[]): Value {
   return withOrigin({ is: 'text', parts: values }, origin);
 }
 const SPECIAL = new Set<Value['is']>(['clock', 'server clock', 'stored', 'count', 'remaining']);
+/** TIME replies with two numbers, so a time in milliseconds is a sum already. */
+const isSpecial = (value: Value): boolean =>
+  SPECIAL.has(value.is) || (value.is === 'text' && contains(value, 'server clock'));
+
+function negated(value: Value): Value {
+  if (value.is === 'text' && isSpecial(value)) return { ...value, parts: value.parts.map(negated) };
+  const hasSign = value.is === 'count' || value.is === 'stored' || value.is === 'server clock';
+  return hasSign ? { ...value, subtracted: !value.subtracted } : value;
+}
 
 export function computed(op: string, one: Value, other: Value): Value {
   const [a, b] = [plain(one), plain(other)];
@@ -97,13 +106,8 @@ export function computed(op: string, one: Value, other: Value): Value {
     return op === '-'
       ? joined([a, { ...b, value: -b.value }])
       : withOrigin(withAmount(a, derivedFrom([a, b])), 'number');
-  const whole = joined([
-    a,
-    op === '-' && (b.is === 'count' || b.is === 'stored') ? { ...b, subtracted: !b.subtracted } : b,
-  ]);
-  const known = [a, b].some(
-    (one) => SPECIAL.has(one.is) || contains(one, 'clock') || contains(one, 'stored'),
-  );
+  const whole = joined([a, op === '-' ? negated(b) : b]);
+  const known = [a, b].some((one) => isSpecial(one) || contains(one, 'clock') || contains(one, 'stored'));
   return withOrigin(
     known ? whole : withAmount(unknown(`${identity(a)}${op}${identity(b)}`), derivedFrom([a, b])),
     'number',

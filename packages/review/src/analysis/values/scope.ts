@@ -113,6 +113,9 @@ export function nextRound(state: State): State {
 export const NO_EVENTS = 7;
 const QUIET = new Set<Event['what']>(['work', 'wait', 'may-stop']);
 
+const branchOf = (event: Event): boolean | '' =>
+  'same' in event ? event.same : 'isLate' in event ? event.isLate : '';
+
 /** Paths that differ only in `quiet` events may be merged. */
 export function note(state: State, event: Event, quiet: boolean): State {
   const before = state.steps;
@@ -120,7 +123,7 @@ export function note(state: State, event: Event, quiet: boolean): State {
   const signature =
     quiet || QUIET.has(what)
       ? ''
-      : `${what}${key}${line}${'got' in event ? event.got + event.timeout : ''}${'same' in event ? event.same : ''}`;
+      : `${what}${key}${line}${'got' in event ? event.got + event.timeout : ''}${branchOf(event)}`;
   return {
     ...state,
     steps: {

@@ -50,7 +50,8 @@ export type Value =
   | { readonly is: 'random' }
   /** The client's clock, or a value derived from it. */
   | { readonly is: 'clock' }
-  | { readonly is: 'server clock' }
+  /** The reply to TIME, or a value derived from it. `subtracted`: it falls as time passes. */
+  | { readonly is: 'server clock'; readonly subtracted?: boolean }
   /** Success or failure, in any client's representation: 1, "OK", true; 0, null, false. */
   | {
       readonly is: 'reply';

@@ -1,6 +1,6 @@
 /** Example: `if (Number(await redis.get(key)) < Date.now()) takeOver()`. */
 import { type Rule, violation } from '../rule.ts';
-import { clockOf } from '../timeout.ts';
+import { clockOf, isClientClock } from '../timeout.ts';
 
 export const clientClock: Rule = {
   title: "Expiry depends on the client's clock",
@@ -16,7 +16,7 @@ export const clientClock: Rule = {
   },
   checkSemaphore: ({ prunes }) =>
     prunes
-      .filter(({ what }) => what === 'clock')
+      .filter(isClientClock)
       .slice(0, 1)
       .map((clock) => violation('client-clock', clock)),
 };

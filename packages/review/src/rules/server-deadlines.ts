@@ -1,0 +1,131 @@
+/** Finds the deadlines that a script enforces with the server's TIME, as opposed to times that it only looks at. */
+
+import type { Path } from '../analysis/interpreter/interpreter.ts';
+import { type Event, isOneOf } from '../analysis/values/event.ts';
+import { identity } from '../analysis/values/value.ts';
+import { groupBy } from '../multimap.ts';
+
+/** One branch of a comparison with the server's clock, on one path. */
+interface Branch {
+  readonly check: Extract<Event, { what: 'server-time' }>;
+  readonly takeovers: readonly Event[];
+  /** The events of the script on this path. */
+  readonly run: readonly Event[];
+}
+
+/** Rewrites each comparison that decides a takeover as a `clock` event. Takes the paths of one entry point. */
+export function withServerDeadlines(paths: readonly Path[]): readonly Path[] {
+  if (!paths.some(({ events }) => events.some(({ what }) => what === 'server-time'))) return paths;
+  // The events of each call of a script, on each path.
+  const runs = paths.flatMap(({ events }) =>
+    groupBy(
+      events.filter(({ atomic }) => atomic !== undefined),
+      ({ atomic }) => atomic,
+    ),
+  );
+  const claims = [...new Set(runs.flatMap(claimsIn))];
+  const branches = runs.flatMap((run): Branch[] =>
+    run
+      .filter((event) => event.what === 'server-time')
+      .map((check) => ({ check, run, takeovers: takeoversAfter(check, run, claims) })),
+  );
+  const clocks = new Map<Event, Event[]>();
+  for (const comparison of groupBy(branches, ({ check }) => check.comparison)) {
+    const keys = keysDecidedBy(comparison);
+    for (const { check } of keys.length > 0 ? comparison : [])
+      clocks.set(
+        check,
+        keys.map((key) => ({ ...check, what: 'clock', key, server: check.isLate ? 'late' : 'early' })),
+      );
+  }
+  return paths.map((path) => ({
+    ...path,
+    events: path.events.flatMap((event) => clocks.get(event) ?? event),
+  }));
+}
+
+/** The keys that are taken over after the deadline, in cases in which they are not before it. */
+function keysDecidedBy(comparison: readonly Branch[]): string[] {
+  const early = comparison.filter(({ check }) => !check.isLate);
+  const late = comparison.filter(({ check }) => check.isLate);
+  return [...new Set(late.flatMap(({ takeovers }) => takeovers.map(({ key }) => key)))].filter((key) => {
+    const refusals = early
+      .filter((branch) => refuses(branch, key))
+      .flatMap((branch) => replyOf(branch) ?? []);
+    // A script that writes the key and still refuses its caller only keeps a record.
+    const takes = (branch: Branch): boolean =>
+      branch.takeovers.some(
+        (one) => one.key === key && (isRemoval(one) || !refusals.includes(replyOf(branch) ?? '')),
+      );
+    return late.some(takes) && (!early.some(takes) || (late.every(takes) && !early.every(takes)));
+  });
+}
+
+const replyOf = ({ run }: Branch): string | undefined =>
+  run.find((event) => event.what === 'script-reply')?.reply;
+
+function refuses({ run, takeovers }: Branch, key: string): boolean {
+  const state = stateAfter(run.filter((event) => event.key === key));
+  return takeovers.length === 0 && state !== 'free' && state !== 'own';
+}
+
+type KeyState = 'free' | 'own' | 'held' | 'unknown';
+
+/** What the script's checks of one key have found. */
+function stateAfter(checks: readonly Event[]): KeyState {
+  const finds = (test: (event: Event) => boolean): boolean => checks.some(test);
+  if (finds((one) => one.what === 'absent' || (one.what === 'acquire' && one.got === 'yes'))) return 'free';
+  if (finds((one) => one.what === 'compare' && one.same && !one.ofField)) return 'own';
+  if (finds((one) => isOneOf(one.what, 'present', 'acquire') || (one.what === 'compare' && one.same)))
+    return 'held';
+  return finds((one) => one.what === 'compare' && one.ofField === true) ? 'free' : 'unknown';
+}
+
+const precedingOnKey = (event: Event, run: readonly Event[]): Event[] =>
+  run.slice(0, run.indexOf(event)).filter(({ key }) => key === event.key);
+
+const isHashWrite = (event: Event): boolean => event.what === 'enter' && event.how === 'members';
+
+/** The commands with which a script takes a free hash. */
+function claimsIn(run: readonly Event[]): Event[] {
+  return run.filter(
+    (event) =>
+      event.what === 'acquire' || (isHashWrite(event) && stateAfter(precedingOnKey(event, run)) === 'free'),
+  );
+}
+
+/** The changes that follow the check in its run, and remove or replace a holder. */
+function takeoversAfter(check: Event, run: readonly Event[], claims: readonly Event[]): Event[] {
+  const later = run.slice(run.indexOf(check) + 1);
+  const changes = later.filter((event, at) => {
+    if (event.what === 'delete') return true;
+    // Other fields of a hash may be removed too, but then nobody enters.
+    if (event.what === 'leave')
+      return (
+        isRemoval(event) &&
+        later.slice(at).some((one) => one.key === event.key && isOneOf(one.what, 'enter', 'acquire'))
+      );
+    // A holder that is admitted below a limit replaces nobody.
+    return replacesHolder(event, claims) && !precedingOnKey(event, run).some(({ what }) => what === 'limit');
+  });
+  const having = (state: KeyState): Event[] =>
+    changes.filter((event) => stateAfter(precedingOnKey(event, run)) === state);
+  const evident = [...having('held'), ...having('unknown').filter(isRemoval)];
+  // In `if (GET key or 0) > now then return end`, the deadline is the only check.
+  return evident.length > 0 ? evident : having('unknown').filter(({ key }) => key === check.key);
+}
+
+const isRemoval = (event: Event): boolean =>
+  event.what === 'delete' || (event.what === 'leave' && /rem$|hdel/.test(event.how));
+
+/** An HSET may only add a field, so it has to store the field or the token that a free lock gets. */
+function replacesHolder(event: Event, claims: readonly Event[]): boolean {
+  if (!isHashWrite(event)) return isOneOf(event.what, 'write', 'swap');
+  const own = claims.filter(({ key }) => key === event.key);
+  return own.length === 0 || own.some((claim) => operandsOf(event).includes(operandsOf(claim)[0] ?? ''));
+}
+
+function operandsOf(event: Event): string[] {
+  if (event.what !== 'enter' && event.what !== 'acquire') return [];
+  return (event.value.is === 'list' ? event.value.items : [event.value]).map(identity);
+}
