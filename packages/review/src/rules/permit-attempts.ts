@@ -81,6 +81,8 @@ function decisionOn(
 ): { readonly event: Event; readonly got: AcquireResult } | undefined {
   const own = events.filter((event) => event.key === key);
   const taken = own.filter(isChange).findLast((event) => !undoes(event, change));
+  // A rate limit in another branch may use a counter's key.
+  if (taken?.how === 'scores' && change.how === 'counter') return undefined;
   if (taken !== undefined) return { event: taken, got: refusalAfter(taken, own) ? 'no' : 'yes' };
   const check = own.findLast((event) => event.what === (change.how === 'permits' ? 'absent' : 'limit'));
   if (check === undefined || check.failed) return undefined;

@@ -11,11 +11,11 @@ import { framesOf, locationId, locationOf } from './location.ts';
 import type { Attempts } from './lock.ts';
 import { attemptsOf, type Entry, type Outage } from './permit-attempts.ts';
 import { isChange, isLimitOn, isPush, type Use, undoes, usesOf } from './permit-use.ts';
-import { isClientClock } from './timeout.ts';
+import { hasExpiry, isCleanup, isRateLimit, prunesOf, relatedTo } from './prunes.ts';
 
 export interface Semaphore extends Attempts {
   readonly uses: readonly Use[];
-  /** The events that remove expired permits, by the client's clock (`clock`) or the server's (`clean`). */
+  /** The events that remove expired permits, by the client's clock or by the server's. */
   readonly prunes: readonly Event[];
   /** `file:line` of each SET NX whose winner fills the list of permits. */
   readonly initialisers: readonly string[];
@@ -36,13 +36,9 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
   const changes = groupBy(uses, ({ change }) => `${locationId(change)} ${change.key}`).map(
     ([{ change }]) => change,
   );
-  const cleanups = [
-    ...new Set(
-      paths.flatMap(({ events }) => events.filter(({ what }) => what === 'clock' || what === 'clean')),
-    ),
-  ];
+  const cleanups = [...new Set(paths.flatMap(({ events }) => events.filter(isCleanup)))];
   const sites = groupBy(
-    uses.filter(({ change }) => mayAcquire(change)),
+    uses.filter((use) => mayAcquire(use.change) && !isRateLimit(use, changes)),
     ({ change }) => locationId(change),
   );
   return sites.flatMap((all): Semaphore[] => {
@@ -62,25 +58,10 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
         : undefined;
     if (sure === undefined) return [];
 
-    // A fair semaphore expires its permits in one sorted set and ranks them in another.
-    const context = [...new Set(site.map((use) => use.context))].flat();
-    const related = context.filter(
-      (event) => onKey(event) || locationOf(event).scope.fn === locationOf(change).scope.fn,
-    );
-    const local = related.filter(
-      (event) => event.what === 'clean' || isClientClock(event) || (event.what === 'clock' && onKey(event)),
-    );
-    const prunes = local.length > 0 || change.how === 'counter' ? local : cleanups.filter(onKey);
+    const prunes = prunesOf(site, cleanups);
     const entries = groupBy(site, ({ siblings }) => siblings).map(
       ([use]): Entry => ({ paths: use.siblings, event: use.change }),
     );
-    const expires =
-      prunes.length > 0 ||
-      site.some((use) => use.change.expiry !== undefined) ||
-      context.some(
-        (event) =>
-          (event.what === 'expire' || (event.what === 'write' && event.timeout === 'yes')) && onKey(event),
-      );
     return [
       {
         ...attemptsOf(change, [...entries, ...checks], prunes.length > 0, inOutage),
@@ -98,8 +79,8 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
           site.some(({ returned }) => returned) ||
           changes.some((other) => undoes(other, change) && onKey(other)),
         sure,
-        timeout: expires ? 'yes' : 'no',
-        covers: [...related.filter(isChange), ...changes.filter(onKey)].flatMap(framesOf),
+        timeout: prunes.length > 0 || hasExpiry(site) ? 'yes' : 'no',
+        covers: [...relatedTo(site).filter(isChange), ...changes.filter(onKey)].flatMap(framesOf),
       },
     ];
   });

@@ -240,7 +240,7 @@ function permitCommand(sent: Sent): Attempt {
       return reply(sent, unknown('removed'), { what: 'leave', key, how: verb });
     case 'hexpire':
     case 'zremrangebyscore':
-      return reply(sent, unknown('removed'), pruning(key, value));
+      return reply(sent, unknown('removed'), pruning(sent, value));
     default:
       return undefined;
   }
@@ -255,7 +255,7 @@ function countCommand(sent: Sent): Attempt {
   const prunes =
     (verb === 'zcount' || verb === 'zrangebyscore') &&
     (contains(operands, 'clock') || contains(operands, 'server clock'));
-  const events = prunes ? [pruning(key, operands)] : [];
+  const events = prunes ? [pruning(sent, operands)] : [];
   switch (verb) {
     case 'smembers':
     case 'hgetall':
@@ -284,8 +284,8 @@ function operandsOf({ rest }: Command): Value {
 }
 
 /** The event for dropping expired permits, which says whether the client's clock decides. */
-function pruning(key: string, operands: Value): NewEvent {
-  return { what: contains(operands, 'clock') ? 'clock' : 'clean', key };
+function pruning({ key, command }: Sent, operands: Value): NewEvent {
+  return { what: contains(operands, 'clock') ? 'clock' : 'clean', key, ofScores: command.verb !== 'hexpire' };
 }
 
 /** `SET key (GET key) + 1` changes a counter as INCR does. */

@@ -51,6 +51,8 @@ interface Common extends Place {
   readonly keyName?: string | undefined;
   /** The key stands for all keys of an MGET. */
   readonly several?: boolean;
+  /** It prunes a sorted set. */
+  readonly ofScores?: boolean;
   /** The time to live that the command sets. */
   readonly expiry?: Expiry | undefined;
   /** The file mentions Redis or one of its clients. */
