@@ -7,13 +7,13 @@
  */
 
 import type { SymbolTable } from '../analysis/symbols/symbols.ts';
-import { isLogging } from '../analysis/values/builtins.ts';
-import { pattern, unknown } from '../analysis/values/value.ts';
+import { pattern } from '../analysis/values/value.ts';
 import type { Verdict } from '../rules/judge.ts';
 import type { Code, Fn } from '../syntax/code.ts';
-import { verbOfCall } from '../syntax/verbs.ts';
-import { namesIn, parts, walk } from '../syntax/walk.ts';
-import { DURATION, IN_PROGRESS, LOCK, OFF, REDIS, RELEASE, words } from '../vocabulary.ts';
+import { namesIn, walk } from '../syntax/walk.ts';
+import { DURATION, IN_PROGRESS, LOCK, REDIS, words } from '../vocabulary.ts';
+import { endsWork, followsWork, runsOnExit, toggles } from './flag-ends.ts';
+import { isOff, storesMark } from './flag-values.ts';
 import { literalOf } from './keys.ts';
 import { operandsOf, type Site, type Sites, type Use } from './sites.ts';
 
@@ -37,9 +37,7 @@ const COMMANDS = new Map<string, FlagCommands>([
 const CLIENT = /\b(r|rds|db|client|conn|connection)\b/;
 /** Receivers that may be the application's own layer above a client. */
 const WRAPPER = /\b(service|utils?|helper|manager|cache|store|repo|repository)\b/;
-const STAMP = /\b(now|utcnow|time|date|pid|getpid|hostname|uuid)\b/;
 const HOLDER = /\b(token|owner|holder|identifier)\b/;
-const FINISH = /\b(finish|complete|end|done|stop|clear|cleanup)/;
 
 /** Lists each flag that was not judged. An existing possible lock keeps its line, which a comment may refer to. */
 export function withEndlessFlags(
@@ -147,8 +145,6 @@ function addsExpiry({ parameters, body }: Fn): boolean {
   return hasFallback || (ttl.byDefault !== undefined && !isOff(ttl.byDefault));
 }
 
-const isOff = (code: Code): boolean => code.is === 'constant' && OFF.test(String(code.value ?? ''));
-
 /** What the command stores, unless it has options. go-redis spells "no expiry" as a final 0. */
 function storedBy({ call, verb, field }: Site, { operands }: FlagCommands): { field: string; value: Code }[] {
   const [, fields, ...rest] = operandsOf(call);
@@ -160,85 +156,8 @@ function storedBy({ call, verb, field }: Site, { operands }: FlagCommands): { fi
   return value && !value.spread && !isOff(value) && options.every(isOff) ? [{ field, value }] : [];
 }
 
-/** Whether a function either sets or removes it, but never both. */
-function toggles(write: Site, removal: Site): boolean {
-  if (write.fn !== removal.fn || runsOnExit(removal)) return false;
-  const has = (code: Code | undefined, site: Site): boolean =>
-    code !== undefined && (code === site.call || parts(code).some((one) => has(one, site)));
-  let found = false;
-  walk(write.fn.body, (code) => {
-    if (code.is !== 'if' || !has(code.then, write) || has(code.then, removal)) return;
-    found ||= has(code.else, removal) || parts(code.then).at(-1)?.is === 'return';
-  });
-  return found;
-}
-
 /** Takes two commands on one key. A key that is a parameter says nothing about other functions. */
 function isSameFlag(write: Site, other: Site): boolean {
   if (write.keyIsParameter && other.fn !== write.fn && !IN_PROGRESS.test(words(other.fn.name))) return false;
   return write.verb !== 'hset' || pattern(write.field) === pattern(other.field);
-}
-
-/** `Date.now()` or `str(os.getpid())`: when the flag was set, or by whom. */
-function isStamp(code: Code): boolean {
-  if (code.is !== 'call' && code.is !== 'member') return false;
-  const converted =
-    code.is === 'call' ? (code.args[0]?.value ?? (code.of?.is === 'call' ? code.of : undefined)) : undefined;
-  return converted ? isStamp(converted) : STAMP.test(words(...namesIn(code)));
-}
-
-/** It stores a constant, a member of an enum or a stamp, which its caller may pass. */
-function storesMark(value: Code, { fn }: Site, sites: Sites): boolean {
-  const position = fn.parameters.findIndex(({ name }) => namesIn(value).includes(name));
-  const passed = sites.callersOf(fn).flatMap(({ call }) => call.args[position]?.value ?? []);
-  return (passed.length > 0 ? passed : [value]).every(
-    (code) =>
-      code.is === 'constant' ||
-      (code.is !== 'call' && 'name' in code && /^[A-Z_]+$/.test(code.name)) ||
-      isStamp(code),
-  );
-}
-
-/** Whether the call is in a `finally`, an `ensure` or a `defer`. */
-function runsOnExit({ fn, line }: Use): boolean {
-  let found = false;
-  walk(fn.body, (code) => {
-    const cleanup = code.is === 'try' ? code.finally : code.is === 'defer' ? code.call : undefined;
-    if (cleanup)
-      walk(cleanup, (one) => {
-        found ||= one.line === line;
-      });
-  });
-  return found;
-}
-
-/** Whether a removal follows other work, or is in a function that is called when work has ended. */
-function endsWork(removal: Use, onKey: readonly Site[], sites: Sites): boolean {
-  return (
-    runsOnExit(removal) ||
-    [FINISH, RELEASE].some((one) => one.test(words(removal.fn.name))) ||
-    followsWork(removal, onKey, sites)
-  );
-}
-
-/** Whether its function does other work before it, and after the line `since`. */
-function followsWork({ fn, line }: Use, onKey: readonly Site[], sites: Sites, since = 0): boolean {
-  const isWork = (code: Code): boolean =>
-    code.is === 'call'
-      ? verbOfCall(code, code.name) === undefined &&
-        !isLogging(code.name, unknown(namesIn(code.of).join('.'))) &&
-        !/key$/i.test(code.name)
-      : // Ruby calls a method by its bare name.
-        code.is === 'name' || code.is === 'yield';
-  const ownLines = onKey
-    .flatMap((site) => [site, ...sites.usesOf(site.fn)])
-    .flatMap((use) => (use.fn === fn ? use.line : []));
-  let follows = false;
-  walk(fn.body, (code) => {
-    const steps = code.is === 'block' ? code.items : code.is === 'call' ? [code] : [];
-    follows ||= steps.some(
-      (step) => step.line > since && step.line < line && !ownLines.includes(step.line) && isWork(step),
-    );
-  });
-  return follows;
 }
