@@ -21,3 +21,11 @@ export async function faultsIn(name: string, text: string): Promise<string[]> {
   const { findings } = await scanFiles({ [name]: text });
   return findings.map(({ fault, sure }) => `${fault} ${sure}`);
 }
+
+/** The lines of the locks, and of the possible locks, that have no timeout. */
+export async function endless(files: string | Record<string, string>): Promise<number[]> {
+  const { inventory } = await scanFiles(typeof files === 'string' ? { 'a.js': files } : files);
+  return inventory
+    .filter((one) => one.status !== 'not-a-lock' && one.timeout === 'no')
+    .map(({ line }) => line);
+}

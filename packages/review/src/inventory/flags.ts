@@ -1,6 +1,6 @@
 /**
  * Locks without NX and without an expiry: a key, a hash field or a set member that is checked, set, and
- * deleted after the work. A preference or a cache can look much the same, so they are only possible locks.
+ * deleted or set back after the work. A preference or a cache can look much the same, so they are only possible locks.
  *
  * If the interpreter traces a plain key from the check to the deletion, it is a `likely` `no-expiry` finding
  * instead.
@@ -13,12 +13,18 @@ import type { Code, Fn } from '../syntax/code.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { DURATION, IN_PROGRESS, LOCK, REDIS, words } from '../vocabulary.ts';
 import { endsWork, followsWork, runsOnExit, toggles } from './flag-ends.ts';
-import { isOff, storesMark } from './flag-values.ts';
+import { isSetBack } from './flag-resets.ts';
+import { isOff, storesMark, type Write } from './flag-values.ts';
 import { literalOf } from './keys.ts';
 import { operandsOf, type Site, type Sites, type Use } from './sites.ts';
 
-export const ENDLESS_FLAG =
-  'it is checked, set and later deleted, but has no timeout, so a crash would leave it set forever';
+const ENDS = ['deleted', 'set back'] as const;
+type End = (typeof ENDS)[number];
+
+const reasonFor = (end: End): string =>
+  `it is checked, set and later ${end}, but has no timeout, so a crash would leave it set forever`;
+
+export const ENDLESS_FLAG_REASONS: readonly string[] = ENDS.map(reasonFor);
 
 interface FlagCommands {
   /** How many operands the write has if it sets no expiry. */
@@ -46,7 +52,9 @@ export function withEndlessFlags(
   symbols: SymbolTable,
 ): Verdict[] {
   let all = [...verdicts];
-  for (const write of sites.all.filter((site) => isEndlessFlag(site, sites, symbols))) {
+  for (const write of sites.all) {
+    const end = endOfEndlessFlag(write, sites, symbols);
+    if (end === undefined) continue;
     const { file, line, fn, key } = write;
     const id = `${file}:${line}`;
     const isHere = (one: Verdict): boolean => one.file === file && one.line === line;
@@ -59,7 +67,7 @@ export function withEndlessFlags(
     all.push({
       ...(listed ?? { file, line, function: fn.name, key, violations: [], covers: [] }),
       status: 'not-understood',
-      reason: ENDLESS_FLAG,
+      reason: reasonFor(end),
       priority: 'high',
       kind: sites.hasLimit(write) && listed ? listed.kind : 'lock',
       timeout: 'no',
@@ -68,22 +76,34 @@ export function withEndlessFlags(
   return all;
 }
 
-function isEndlessFlag(write: Site, sites: Sites, symbols: SymbolTable): boolean {
-  const commands = COMMANDS.get(write.verb);
-  if (commands === undefined || !goesToRedis(write, symbols)) return false;
-  return storedBy(write, commands).some(({ field, value }) =>
-    isUsedAsFlag({ ...write, field }, value, commands, sites),
-  );
+/** How the flag is ended, if the call sets one without an expiry. */
+function endOfEndlessFlag(site: Site, sites: Sites, symbols: SymbolTable): End | undefined {
+  const commands = COMMANDS.get(site.verb);
+  if (commands === undefined || !goesToRedis(site, symbols)) return undefined;
+  return writesOf(site, commands)
+    .filter(({ hasOptions, value }) => !hasOptions && !isOff(value))
+    .flatMap((write) => endOf(write, commands, sites) ?? [])[0];
 }
 
-function isUsedAsFlag(write: Site, value: Code, commands: FlagCommands, sites: Sites): boolean {
+function endOf(write: Write, commands: FlagCommands, sites: Sites): End | undefined {
   const onKey = sites.onKey(write);
-  if (onKey.some(({ verb }) => /expire|^(in|de)cr/.test(verb))) return false;
+  if (onKey.some(({ verb }) => /expire|^(in|de)cr/.test(verb))) return undefined;
   const onFlag = onKey.filter((one) => isSameFlag(write, one));
   const reads = onFlag.filter(({ verb, reply }) => commands.reads.test(verb) && reply !== 'ignored');
   const removals = onFlag.filter(
     ({ verb, fn, line }) => commands.removes.test(verb) && (fn !== write.fn || line >= write.line),
   );
+  if (isDeleted(write, reads, removals, sites)) return 'deleted';
+  if (write.verb === 'sadd' || reads.length === 0) return undefined;
+  const writes = onKey
+    .flatMap((one) => (one.verb === write.verb ? writesOf(one, commands) : []))
+    .filter((one) => isSameFlag(write, one));
+  return isSetBack(write, writes, reads, sites) ? 'set back' : undefined;
+}
+
+function isDeleted(write: Write, reads: readonly Site[], removals: readonly Site[], sites: Sites): boolean {
+  const { value } = write;
+  const onKey = sites.onKey(write);
   // Here the whole hash or set may be deleted, which elsewhere is just the end of a record.
   const enclosesWork =
     reads.some(({ fn, line, reply }) => fn === write.fn && line <= write.line && reply === 'tested') &&
@@ -145,15 +165,15 @@ function addsExpiry({ parameters, body }: Fn): boolean {
   return hasFallback || (ttl.byDefault !== undefined && !isOff(ttl.byDefault));
 }
 
-/** What the command stores, unless it has options. go-redis spells "no expiry" as a final 0. */
-function storedBy({ call, verb, field }: Site, { operands }: FlagCommands): { field: string; value: Code }[] {
-  const [, fields, ...rest] = operandsOf(call);
-  if (verb === 'hset' && fields?.is === 'object' && rest.length === 0)
+/** go-redis spells "no expiry" as a final 0. */
+function writesOf(site: Site, { operands }: FlagCommands): Write[] {
+  const [, fields, ...rest] = operandsOf(site.call);
+  if (site.verb === 'hset' && fields?.is === 'object' && rest.length === 0)
     return fields.entries.flatMap(([name, value]) =>
-      name.is === 'constant' && !isOff(value) ? { field: String(name.value), value } : [],
+      name.is === 'constant' ? { ...site, field: String(name.value), value, hasOptions: false } : [],
     );
-  const [value, ...options] = operandsOf(call).slice(operands - 1);
-  return value && !value.spread && !isOff(value) && options.every(isOff) ? [{ field, value }] : [];
+  const [value, ...options] = operandsOf(site.call).slice(operands - 1);
+  return value && !value.spread ? [{ ...site, value, hasOptions: !options.every(isOff) }] : [];
 }
 
 /** Takes two commands on one key. A key that is a parameter says nothing about other functions. */

@@ -39,6 +39,8 @@ export interface Site extends Use {
   readonly limited: boolean;
   /** The calls in the same function. */
   readonly siblings: readonly Site[];
+  /** Finds what a name in its arguments stands for. */
+  readonly resolve: Resolve;
 }
 
 export class Sites {
@@ -220,6 +222,7 @@ function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>, uses: Map<
       reply: batch && command === 'sadd' ? 'ignored' : replyOf(batch ?? call),
       limited: limited.has(batch ?? call) || call.args.at(-1)?.value.is === 'function',
       siblings,
+      resolve,
     });
   }
   return siblings;

@@ -1,7 +1,7 @@
 /** What was reviewed, and what was left out. */
 
 import type { InventoryEntry } from '../finding.ts';
-import { ENDLESS_FLAG } from '../inventory/flags.ts';
+import { ENDLESS_FLAG_REASONS } from '../inventory/flags.ts';
 import type { Scan } from '../scan.ts';
 import { isSilenced } from '../silence/doubts.ts';
 import { bugsOf } from './bugs.ts';
@@ -39,7 +39,7 @@ export const openTimeouts = (scan: Scan): InventoryEntry[] =>
     (one) => one.timeout === 'unknown' && !isSilenced(scan.silencedDoubts, 'unknown-timeout', one),
   );
 
-export const isEndless = ({ reason }: InventoryEntry): boolean => reason === ENDLESS_FLAG;
+export const isEndless = ({ reason }: InventoryEntry): boolean => ENDLESS_FLAG_REASONS.includes(reason ?? '');
 
 /** Flags without a timeout first, then the likeliest locks, otherwise in the given order. */
 export function ranked(all: readonly InventoryEntry[]): InventoryEntry[] {
