@@ -171,6 +171,8 @@ test.for([
   ['a delay', helpers('processing:delay', '5000')],
   ['a mode', helpers('processing:mode', "'fast'", "'off'")],
   ['a sum', helpers('running-total', 'sum + 1')],
+  ['a sum that starts at 1', helpers('running-total')],
+  ['a tour that a user completes', helpers('tour') + job('') + switchOff('completeTour')],
   ['a blocked card', helpers('card:locked') + switchOff('unlockCard')],
   [
     'a toggle',

@@ -15,6 +15,8 @@ const ON = /^(1|true|yes|on|active|started|locked)$/i;
 /** The names of a setting, and of the functions with which somebody switches it. */
 const SETTING =
   /\b((en|dis)able|(de)?activate|toggle|switch|turn|stop|pause|resume|allow|auto|settings?|config|pref|feature|option)(d|ed|s|erences?)?\b/;
+/** A `running_total` is set back to 0 too. */
+const QUANTITY = /\b(total|sum|count|balance|average|avg)\b/;
 /** Unlike `stop` and `end`, these do not also switch a setting off. */
 const COMPLETES = /\b(finish|complete|done|release)/;
 
@@ -48,12 +50,13 @@ export function isSetBack(
     .flatMap(({ site }) => withCallers(site))
     .filter(({ fn, line }) => checks.some((one) => one.fn === fn && one.line <= line));
   const ends = resets.flatMap(({ site }) => withCallers(site));
+  const worksUntil = (raise: Use, line: number): boolean =>
+    followsWork({ ...raise, line }, sites.onKey(write), sites, raise.line);
   const endsWork = (reset: Use): boolean =>
     runsOnExit(reset) ||
-    COMPLETES.test(words(reset.fn.name)) ||
-    guarded.some(
-      (raise) => leadsTo(raise, reset) && followsWork(reset, sites.onKey(write), sites, raise.line),
-    );
+    (COMPLETES.test(words(reset.fn.name)) &&
+      guarded.some((raise) => worksUntil(raise, Number.POSITIVE_INFINITY))) ||
+    guarded.some((raise) => leadsTo(raise, reset) && worksUntil(raise, reset.line));
   if (guarded.length > 0 && ends.some(endsWork)) return true;
 
   // The callers of its helpers are often in files that are not parsed. Then the names have to be enough.
@@ -66,6 +69,7 @@ export function isSetBack(
   return (
     (guarded.length > 0 || ends.some(runsOnExit) || hasUnknownCallers) &&
     IN_PROGRESS.test(names) &&
+    !QUANTITY.test(names) &&
     !SETTING.test(words(names, ...writers)) &&
     raises.every(
       ({ constant }) => constant === undefined || ON.test(constant) || IN_PROGRESS.test(words(constant)),
