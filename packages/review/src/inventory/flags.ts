@@ -9,7 +9,7 @@
 import type { SymbolTable } from '../analysis/symbols/symbols.ts';
 import { pattern } from '../analysis/values/value.ts';
 import type { Verdict } from '../rules/judge.ts';
-import type { Code, Fn } from '../syntax/code.ts';
+import type { Code, Fn, Unit } from '../syntax/code.ts';
 import { namesIn, walk } from '../syntax/walk.ts';
 import { DURATION, IN_PROGRESS, LOCK, REDIS, words } from '../vocabulary.ts';
 import { endsWork, followsWork, runsOnExit, toggles } from './flag-ends.ts';
@@ -150,7 +150,14 @@ function goesToRedis({ call, fn, verb, isLocal }: Site, symbols: SymbolTable): b
   const receiver = words(...namesIn(call.of));
   if (isLocal || (WRAPPER.test(receiver) && symbols.functions(call.name, fn.unit).some(addsExpiry)))
     return false;
-  return verb !== 'set' || REDIS.test(receiver) || (symbols.usesRedis(fn.unit) && CLIENT.test(receiver));
+  const isClient = (names: string, unit: Unit): boolean =>
+    REDIS.test(names) || (symbols.usesRedis(unit) && CLIENT.test(names));
+  if (verb !== 'set' || isClient(receiver, fn.unit)) return true;
+  const alias = symbols.aliasDefinition(call.name, fn.unit);
+  if (alias === undefined) return false;
+  // `store = redis.createClient()` is a client by its definition.
+  const names = namesIn(alias.client).flatMap((name) => [name, ...namesIn(alias.unit.constants.get(name))]);
+  return isClient(words(...names), alias.unit);
 }
 
 /** Whether a wrapper of a command may set an expiry that its caller did not ask for. */

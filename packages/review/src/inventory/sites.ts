@@ -193,10 +193,11 @@ function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>, uses: Map<
   const calls = nodes.filter((code) => code.is === 'call');
   for (const call of [...calls, ...bareCalls(fn)])
     push(uses, call.name, { fn, line: call.line, reply: replyOf(call) });
+  const nameOf = ({ name }: Call): string => symbols.alias(name, unit) ?? name;
   const siblings: Site[] = [];
   for (const call of calls) {
     if (limited.has(call)) compared.add(call.name);
-    const command = verbOfCall(call, call.name);
+    const command = verbOfCall(call, nameOf(call));
     const [key, field] = operandsOf(call);
     if (key === undefined || call.makes) continue;
     const resolve = resolver(call.line);

@@ -5,6 +5,7 @@ import { push } from '../../multimap.ts';
 import type { Call, Class, Code, Fn, Unit } from '../../syntax/code.ts';
 import { LUA, verbOf } from '../../syntax/verbs.ts';
 import { parts, walk } from '../../syntax/walk.ts';
+import { type Alias, AliasReader } from './aliases.ts';
 import { ancestorNames } from './ancestors.ts';
 
 interface Definition {
@@ -35,7 +36,8 @@ export class SymbolTable {
   readonly #functions = new Map<string, Fn[]>();
   readonly #classes = new Map<string, { readonly unit: Unit; readonly class: Class }[]>();
   readonly #constants = new Map<string, Definition[]>();
-  readonly #aliases = new Map<string, { readonly unit: Unit; readonly command: string }[]>();
+  readonly #aliases = new Map<string, Alias[]>();
+  readonly #aliasReaders = new Map<Unit, AliasReader>();
   readonly #fieldTypes = new Map<string, string[]>();
   readonly #assignedFromOutside = new Set<string>();
   readonly #children = new Map<string, Class[]>();
@@ -127,8 +129,12 @@ export class SymbolTable {
 
   /** The command behind `name = promisify(client.setnx)` or `name = client.setnx.bind(client)`. */
   alias(name: string, unit: Unit): string | undefined {
+    return this.aliasDefinition(name, unit)?.command;
+  }
+
+  aliasDefinition(name: string, unit: Unit): Alias | undefined {
     const [found] = this.nearest(this.#aliases.get(scoped(name, unit)) ?? [], unit);
-    return found?.unit === unit || verbOf(name) === undefined ? found?.command : undefined;
+    return found?.unit === unit || verbOf(name) === undefined ? found : undefined;
   }
 
   /** What the file assigns to a variable, field or property of this name, apart from its declaration. */
@@ -179,6 +185,7 @@ export class SymbolTable {
   }
 
   #index(unit: Unit): void {
+    this.#aliasReaders.set(unit, new AliasReader(unit));
     const visit = (code: Code): void => {
       if (code.is === 'assign') this.#indexAssignment(code, unit);
       if (code.is === 'object') this.#indexObject(code, unit);
@@ -195,6 +202,8 @@ export class SymbolTable {
   }
 
   #indexAssignment({ target, value, declares }: Code & { is: 'assign' }, unit: Unit): void {
+    if (target.is === 'object' && value.is !== 'call')
+      this.#aliasReaders.get(unit)?.destructure(target, value);
     if (target.is !== 'name' && target.is !== 'member') return;
     this.#indexCommand(target.name, value, unit);
     if (target.is === 'member' && target.of.is !== 'self')
@@ -224,8 +233,8 @@ export class SymbolTable {
 
   /** Records the name if its definition makes it an alias of a command, or a custom command. */
   #indexCommand(name: string, code: Code, unit: Unit): void {
-    const command = aliasedCommand(code);
-    if (command !== undefined) push(this.#aliases, scoped(name, unit), { unit, command });
+    const alias = this.#aliasReaders.get(unit)?.define(name, code);
+    if (alias !== undefined) push(this.#aliases, scoped(name, unit), alias);
     if (code.is === 'call' && code.name === 'defineScript') this.customCommands.set(name, { unit, code });
   }
 
@@ -243,13 +252,6 @@ export function proximity(one: string, other: string): number {
   for (let i = 0; i < one.length && one[i] === other[i]; i++)
     if (one[i] === '/' || one[i] === '\\') folders++;
   return folders;
-}
-
-function aliasedCommand(code: Code): string | undefined {
-  if (code.is !== 'call' || !/^(bind|promisify|denodeify|nbind|thunkify)$/.test(code.name)) return undefined;
-  const target = code.name === 'bind' ? code.of : code.args[0]?.value;
-  if (target?.is !== 'member') return target && aliasedCommand(target);
-  return target.of.is !== 'self' && verbOf(target.name) ? target.name : undefined;
 }
 
 function isAbstract({ body }: Fn): boolean {
