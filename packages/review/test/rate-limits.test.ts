@@ -195,6 +195,29 @@ test("a counter depends on the client's clock if that lifts its limit", async ()
   expect(await review(text)).toEqual(['timeout yes', 'client-clock']);
 });
 
+test.for([
+  ['tonumber(ARGV[1])', ['timeout yes', 'client-clock']],
+  ["tonumber(redis.call('TIME')[1])", ['timeout yes']],
+] as const)('a script gives overdue permits back to its counter, by %s', async ([now, expected]) => {
+  const text = `const TAKE = \`local overdue = redis.call('ZREMRANGEBYSCORE', KEYS[2], 0, ${now})
+  if overdue > 0 then redis.call('INCRBY', KEYS[1], overdue) end
+  if tonumber(redis.call('GET', KEYS[1])) < 1 then return 0 end
+  redis.call('DECR', KEYS[1])
+  redis.call('ZADD', KEYS[2], ${now} + 60, ARGV[2])
+  return 1\`;
+export const acquirePermit = (id) => redis.eval(TAKE, 2, 'permits', 'holders', Date.now(), id);
+export const releasePermit = async (id) => (await redis.zrem('holders', id)) && redis.incr('permits');`;
+  expect(await review(text)).toEqual(expected);
+});
+
+test('a counter may be corrected by a refused caller', async () => {
+  const prune = "await redis.decrby(key, await redis.zremrangebyscore('holders', 0, Date.now()));";
+  expect(await review(upload('').replace('return false;', `${prune} return false;`))).toEqual([
+    'timeout yes',
+    'client-clock',
+  ]);
+});
+
 test("a counter's own expiry counts beside a rate limit", async () => {
   const text = upload(inBranch(slidingWindow('key'))).replace('try {', 'await redis.expire(key, 60); try {');
   expect(await review(text)).toEqual(expect.arrayContaining(['timeout yes', 'expiry-in-second-step']));

@@ -1,10 +1,10 @@
-/** How the permits of a semaphore expire. A rate limit beside a counter has cleanups too, but not the counter's. */
+/** How the permits of a semaphore expire. The cleanup of a rate limit beside a counter does not count. */
 
 import { type Event, isOneOf } from '../analysis/values/event.ts';
 import { contains } from '../analysis/values/value.ts';
 import { onKeyOf, type Site } from './classify-permits.ts';
 import { locationId, locationOf } from './location.ts';
-import { type Change, isChange, type Use, undoes } from './permit-use.ts';
+import { type Change, isChange, isLimitOn, type Use } from './permit-use.ts';
 import { isClientClock } from './timeout.ts';
 
 export const isCleanup = ({ what }: Event): boolean => what === 'clock' || what === 'clean';
@@ -15,7 +15,7 @@ const contextOf = (site: Site): Event[] => [...new Set(site.map((use) => use.con
 const pathsOf = (site: Site): (readonly Event[])[] =>
   [...new Set(site.map(({ siblings }) => siblings))].flat().map(({ events }) => events);
 
-/** The events on its key or in its function: a fair semaphore expires its permits in one set and ranks them in another. */
+/** The events on its key or in its function, since a fair semaphore keeps its permits in two sorted sets. */
 export function relatedTo(site: Site): Event[] {
   const [onKey, { fn }] = [onKeyOf(site), locationOf(site[0].change).scope];
   return contextOf(site).filter((event) => onKey(event) || locationOf(event).scope.fn === fn);
@@ -29,29 +29,33 @@ export function prunesOf(site: Site, cleanups: readonly Event[]): Event[] {
     (event) => isCleanup(event) && (event.what === 'clean' || isClientClock(event) || onKey(event)),
   );
   if (change.how !== 'counter') return local.length > 0 ? local : cleanups.filter(onKey);
-  return local.filter((cleanup) =>
-    pathsOf(site).some((path) => path.includes(cleanup) && expiresCounter(cleanup, path, change, onKey)),
+  const paths = pathsOf(site);
+  return local.filter((cleanup) => {
+    const own = paths.filter((path) => path.includes(cleanup));
+    if (prunesWindow(cleanup, own.flat())) return false;
+    if (own.some((path) => takesPermit(path, change))) return true;
+    // In another branch, it has to reset the counter.
+    return own.some((path) => {
+      const later = path.slice(path.indexOf(cleanup)).filter(onKey);
+      return later.some(resets) && !later.some(keepsTimes);
+    });
+  });
+}
+
+const takesPermit = (path: readonly Event[], change: Change): boolean =>
+  path.some((event) => isCount(event) && locationId(event) === locationId(change));
+
+/** The sorted set is a rate limit's window: it has a limit of its own, and nobody leaves it. */
+function prunesWindow({ key, ofScores }: Event, events: readonly Event[]): boolean {
+  const onSet = events.filter((event) => event.key === key);
+  return (
+    ofScores === true &&
+    onSet.some((event) => isLimitOn(event, key) && !event.withZero) &&
+    !onSet.some((event) => event.what === 'leave' && event.how === 'zrem')
   );
 }
 
-/** A counter has no scores, so a pruned set counts only if that corrects it. So does a clock in another branch. */
-function expiresCounter(
-  cleanup: Event,
-  path: readonly Event[],
-  change: Change,
-  onKey: (event: Event) => boolean,
-): boolean {
-  const taken = path.findIndex((event) => isCount(event) && locationId(event) === locationId(change));
-  if (taken >= 0 && !cleanup.ofScores) return true;
-  const corrects = (event: Event): boolean => {
-    if (isOneOf(event.what, 'write', 'swap')) return true;
-    // Once the permit is taken, these are its release.
-    const lowers = event.what === 'delete' || (isCount(event) && undoes(event, change));
-    return lowers && (taken < 0 || path.indexOf(event) < taken);
-  };
-  const later = path.slice(path.indexOf(cleanup)).filter(onKey);
-  return later.some(corrects) && !later.some(keepsTimes);
-}
+const resets = (event: Event): boolean => isOneOf(event.what, 'delete', 'write', 'swap') || isCount(event);
 
 const isCount = (event: Event): event is Change => isChange(event) && event.how === 'counter';
 
@@ -61,7 +65,7 @@ function keepsTimes(event: Event): boolean {
   return event.ofScores === true || (event.what === 'enter' && event.how === 'scores');
 }
 
-/** It adds to a sorted set from which no member is removed, in a key that another branch uses as a counter. */
+/** It adds to a sorted set that nobody leaves, in a key that another branch uses as a counter. */
 export function isRateLimit(use: Use, changes: readonly Change[]): boolean {
   const { change, context } = use;
   return (
@@ -79,6 +83,7 @@ export function hasExpiry(site: Site): boolean {
   if (site.some(({ change }) => change.expiry !== undefined)) return true;
   if (site[0].change.how !== 'counter') return contextOf(site).some(expires);
   return pathsOf(site).some(
-    (path) => path.some(expires) && !path.some((event) => onKey(event) && keepsTimes(event)),
+    (path) =>
+      path.some(expires) && (takesPermit(path, site[0].change) || !path.filter(onKey).some(keepsTimes)),
   );
 }
