@@ -1,6 +1,6 @@
 /**
- * Flags that are ended by writing `false` or 0. Every setting is turned on and off like that, so they need more
- * evidence than a flag that is deleted.
+ * Flags that are ended by writing `false` or 0. Every setting is turned on and off like that, so they need
+ * more evidence than a flag that is deleted.
  */
 
 import type { Code } from '../syntax/code.ts';

@@ -1,6 +1,7 @@
 /**
  * Locks without NX and without an expiry: a key, a hash field or a set member that is checked, set, and
- * deleted or set back after the work. A preference or a cache can look much the same, so they are only possible locks.
+ * deleted or set back after the work. A preference or a cache can look much the same, so they are only
+ * possible locks.
  *
  * If the interpreter traces a plain key from the check to the deletion, it is a `likely` `no-expiry` finding
  * instead.

@@ -1,4 +1,7 @@
-/** Finds the deadlines that a script enforces with the server's TIME, as opposed to times that it only looks at. */
+/**
+ * Finds the deadlines that a script enforces with the server's TIME. They count as a timeout and raise no
+ * finding, so a comparison is not enough: the late branch has to take the key from its holder.
+ */
 
 import type { Path } from '../analysis/interpreter/interpreter.ts';
 import { type Event, isOneOf } from '../analysis/values/event.ts';
@@ -13,7 +16,7 @@ interface Branch {
   readonly run: readonly Event[];
 }
 
-/** Rewrites each comparison that decides a takeover as a `clock` event. Takes the paths of one entry point. */
+/** Rewrites the comparisons that decide a takeover as `clock` events. Takes the paths of one entry point. */
 export function withServerDeadlines(paths: readonly Path[]): readonly Path[] {
   if (!paths.some(({ events }) => events.some(({ what }) => what === 'server-time'))) return paths;
   // The events of each call of a script, on each path.

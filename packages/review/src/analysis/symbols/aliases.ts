@@ -12,7 +12,7 @@ export interface Alias {
 
 const ADAPTS = /^(bind|promisify|denodeify|nbind|thunkify)$/;
 
-/** Takes the definitions of one file in their order, since `raw = promisify(client.set)` may be bound later. */
+/** Takes a file's definitions in order, since `raw = promisify(client.set)` may be bound later. */
 export class AliasReader {
   readonly #unit: Unit;
   readonly #methods = new Map<string, Alias | undefined>();
@@ -21,7 +21,7 @@ export class AliasReader {
     this.#unit = unit;
   }
 
-  /** The alias that this definition makes. A bare `client.set` is only a step, since it may be any property. */
+  /** The alias that this makes. A bare `client.set` is only a step, since it may be any property. */
   define(name: string, code: Code): Alias | undefined {
     const method = this.#methodIn(code);
     this.#methods.set(name, method);

@@ -97,11 +97,11 @@ export type Event =
   | (Common & { readonly what: 'caught'; readonly deliberate?: boolean })
   /** A branch on whether the key exists. */
   | (Common & { readonly what: 'present' | 'absent' })
-  /** A branch on whether the stored value is the one that this process wrote. `ofField`: HEXISTS decides it. */
+  /** A branch on whether the stored value is the one that this process wrote. `ofField`: by HEXISTS. */
   | (Common & { readonly what: 'compare'; readonly same: boolean; readonly ofField?: true })
-  /** A comparison of the stored value with the client's clock, or else a branch of a deadline by the server's. */
+  /** A comparison of the stored value with the client's clock, or a branch of a deadline by the server's. */
   | (Common & { readonly what: 'clock'; readonly server?: 'early' | 'late' })
-  /** A branch of any comparison with the server's clock. `server-deadlines.ts` finds the deadlines among them. */
+  /** A branch on the server's clock. `server-deadlines.ts` finds the deadlines among these. */
   | (Common & {
       readonly what: 'server-time';
       /** It is the branch that is taken once enough time has passed. */
