@@ -1,24 +1,31 @@
 /**
  * Locks without NX and without an expiry: a key, a hash field or a set member that is checked, set, and
- * deleted after the work. A preference or a cache can look much the same, so they are only possible locks.
+ * deleted or set back after the work. A preference or a cache can look much the same, so they are only
+ * possible locks.
  *
  * If the interpreter traces a plain key from the check to the deletion, it is a `likely` `no-expiry` finding
  * instead.
  */
 
 import type { SymbolTable } from '../analysis/symbols/symbols.ts';
-import { isLogging } from '../analysis/values/builtins.ts';
-import { pattern, unknown } from '../analysis/values/value.ts';
+import { pattern } from '../analysis/values/value.ts';
 import type { Verdict } from '../rules/judge.ts';
-import type { Code, Fn } from '../syntax/code.ts';
-import { verbOfCall } from '../syntax/verbs.ts';
-import { namesIn, parts, walk } from '../syntax/walk.ts';
-import { DURATION, IN_PROGRESS, LOCK, OFF, REDIS, RELEASE, words } from '../vocabulary.ts';
+import type { Code, Fn, Unit } from '../syntax/code.ts';
+import { namesIn, walk } from '../syntax/walk.ts';
+import { DURATION, IN_PROGRESS, LOCK, REDIS, words } from '../vocabulary.ts';
+import { endsWork, followsWork, runsOnExit, toggles } from './flag-ends.ts';
+import { isSetBack } from './flag-resets.ts';
+import { isOff, storesMark, type Write } from './flag-values.ts';
 import { literalOf } from './keys.ts';
 import { operandsOf, type Site, type Sites, type Use } from './sites.ts';
 
-export const ENDLESS_FLAG =
-  'it is checked, set and later deleted, but has no timeout, so a crash would leave it set forever';
+const ENDS = ['deleted', 'set back'] as const;
+type End = (typeof ENDS)[number];
+
+const reasonFor = (end: End): string =>
+  `it is checked, set and later ${end}, but has no timeout, so a crash would leave it set forever`;
+
+export const ENDLESS_FLAG_REASONS: readonly string[] = ENDS.map(reasonFor);
 
 interface FlagCommands {
   /** How many operands the write has if it sets no expiry. */
@@ -37,9 +44,7 @@ const COMMANDS = new Map<string, FlagCommands>([
 const CLIENT = /\b(r|rds|db|client|conn|connection)\b/;
 /** Receivers that may be the application's own layer above a client. */
 const WRAPPER = /\b(service|utils?|helper|manager|cache|store|repo|repository)\b/;
-const STAMP = /\b(now|utcnow|time|date|pid|getpid|hostname|uuid)\b/;
 const HOLDER = /\b(token|owner|holder|identifier)\b/;
-const FINISH = /\b(finish|complete|end|done|stop|clear|cleanup)/;
 
 /** Lists each flag that was not judged. An existing possible lock keeps its line, which a comment may refer to. */
 export function withEndlessFlags(
@@ -48,7 +53,9 @@ export function withEndlessFlags(
   symbols: SymbolTable,
 ): Verdict[] {
   let all = [...verdicts];
-  for (const write of sites.all.filter((site) => isEndlessFlag(site, sites, symbols))) {
+  for (const write of sites.all) {
+    const end = endOfEndlessFlag(write, sites, symbols);
+    if (end === undefined) continue;
     const { file, line, fn, key } = write;
     const id = `${file}:${line}`;
     const isHere = (one: Verdict): boolean => one.file === file && one.line === line;
@@ -61,7 +68,7 @@ export function withEndlessFlags(
     all.push({
       ...(listed ?? { file, line, function: fn.name, key, violations: [], covers: [] }),
       status: 'not-understood',
-      reason: ENDLESS_FLAG,
+      reason: reasonFor(end),
       priority: 'high',
       kind: sites.hasLimit(write) && listed ? listed.kind : 'lock',
       timeout: 'no',
@@ -70,22 +77,34 @@ export function withEndlessFlags(
   return all;
 }
 
-function isEndlessFlag(write: Site, sites: Sites, symbols: SymbolTable): boolean {
-  const commands = COMMANDS.get(write.verb);
-  if (commands === undefined || !goesToRedis(write, symbols)) return false;
-  return storedBy(write, commands).some(({ field, value }) =>
-    isUsedAsFlag({ ...write, field }, value, commands, sites),
-  );
+/** How the flag is ended, if the call sets one without an expiry. */
+function endOfEndlessFlag(site: Site, sites: Sites, symbols: SymbolTable): End | undefined {
+  const commands = COMMANDS.get(site.verb);
+  if (commands === undefined || !goesToRedis(site, symbols)) return undefined;
+  return writesOf(site, commands)
+    .filter(({ hasOptions, value }) => !hasOptions && !isOff(value))
+    .flatMap((write) => endOf(write, commands, sites) ?? [])[0];
 }
 
-function isUsedAsFlag(write: Site, value: Code, commands: FlagCommands, sites: Sites): boolean {
+function endOf(write: Write, commands: FlagCommands, sites: Sites): End | undefined {
   const onKey = sites.onKey(write);
-  if (onKey.some(({ verb }) => /expire|^(in|de)cr/.test(verb))) return false;
+  if (onKey.some(({ verb }) => /expire|^(in|de)cr/.test(verb))) return undefined;
   const onFlag = onKey.filter((one) => isSameFlag(write, one));
   const reads = onFlag.filter(({ verb, reply }) => commands.reads.test(verb) && reply !== 'ignored');
   const removals = onFlag.filter(
     ({ verb, fn, line }) => commands.removes.test(verb) && (fn !== write.fn || line >= write.line),
   );
+  if (isDeleted(write, reads, removals, sites)) return 'deleted';
+  if (write.verb === 'sadd' || reads.length === 0) return undefined;
+  const writes = onKey
+    .flatMap((one) => (one.verb === write.verb ? writesOf(one, commands) : []))
+    .filter((one) => isSameFlag(write, one));
+  return isSetBack(write, writes, reads, sites) ? 'set back' : undefined;
+}
+
+function isDeleted(write: Write, reads: readonly Site[], removals: readonly Site[], sites: Sites): boolean {
+  const { value } = write;
+  const onKey = sites.onKey(write);
   // Here the whole hash or set may be deleted, which elsewhere is just the end of a record.
   const enclosesWork =
     reads.some(({ fn, line, reply }) => fn === write.fn && line <= write.line && reply === 'tested') &&
@@ -132,7 +151,14 @@ function goesToRedis({ call, fn, verb, isLocal }: Site, symbols: SymbolTable): b
   const receiver = words(...namesIn(call.of));
   if (isLocal || (WRAPPER.test(receiver) && symbols.functions(call.name, fn.unit).some(addsExpiry)))
     return false;
-  return verb !== 'set' || REDIS.test(receiver) || (symbols.usesRedis(fn.unit) && CLIENT.test(receiver));
+  const isClient = (names: string, unit: Unit): boolean =>
+    REDIS.test(names) || (symbols.usesRedis(unit) && CLIENT.test(names));
+  if (verb !== 'set' || isClient(receiver, fn.unit)) return true;
+  const alias = symbols.aliasDefinition(call.name, fn.unit);
+  if (alias === undefined) return false;
+  // `store = redis.createClient()` is a client by its definition.
+  const names = namesIn(alias.client).flatMap((name) => [name, ...namesIn(alias.unit.constants.get(name))]);
+  return isClient(words(...names), alias.unit);
 }
 
 /** Whether a wrapper of a command may set an expiry that its caller did not ask for. */
@@ -147,98 +173,19 @@ function addsExpiry({ parameters, body }: Fn): boolean {
   return hasFallback || (ttl.byDefault !== undefined && !isOff(ttl.byDefault));
 }
 
-const isOff = (code: Code): boolean => code.is === 'constant' && OFF.test(String(code.value ?? ''));
-
-/** What the command stores, unless it has options. go-redis spells "no expiry" as a final 0. */
-function storedBy({ call, verb, field }: Site, { operands }: FlagCommands): { field: string; value: Code }[] {
-  const [, fields, ...rest] = operandsOf(call);
-  if (verb === 'hset' && fields?.is === 'object' && rest.length === 0)
+/** go-redis spells "no expiry" as a final 0. */
+function writesOf(site: Site, { operands }: FlagCommands): Write[] {
+  const [, fields, ...rest] = operandsOf(site.call);
+  if (site.verb === 'hset' && fields?.is === 'object' && rest.length === 0)
     return fields.entries.flatMap(([name, value]) =>
-      name.is === 'constant' && !isOff(value) ? { field: String(name.value), value } : [],
+      name.is === 'constant' ? { ...site, field: String(name.value), value, hasOptions: false } : [],
     );
-  const [value, ...options] = operandsOf(call).slice(operands - 1);
-  return value && !value.spread && !isOff(value) && options.every(isOff) ? [{ field, value }] : [];
-}
-
-/** Whether a function either sets or removes it, but never both. */
-function toggles(write: Site, removal: Site): boolean {
-  if (write.fn !== removal.fn || runsOnExit(removal)) return false;
-  const has = (code: Code | undefined, site: Site): boolean =>
-    code !== undefined && (code === site.call || parts(code).some((one) => has(one, site)));
-  let found = false;
-  walk(write.fn.body, (code) => {
-    if (code.is !== 'if' || !has(code.then, write) || has(code.then, removal)) return;
-    found ||= has(code.else, removal) || parts(code.then).at(-1)?.is === 'return';
-  });
-  return found;
+  const [value, ...options] = operandsOf(site.call).slice(operands - 1);
+  return value && !value.spread ? [{ ...site, value, hasOptions: !options.every(isOff) }] : [];
 }
 
 /** Takes two commands on one key. A key that is a parameter says nothing about other functions. */
 function isSameFlag(write: Site, other: Site): boolean {
   if (write.keyIsParameter && other.fn !== write.fn && !IN_PROGRESS.test(words(other.fn.name))) return false;
   return write.verb !== 'hset' || pattern(write.field) === pattern(other.field);
-}
-
-/** `Date.now()` or `str(os.getpid())`: when the flag was set, or by whom. */
-function isStamp(code: Code): boolean {
-  if (code.is !== 'call' && code.is !== 'member') return false;
-  const converted =
-    code.is === 'call' ? (code.args[0]?.value ?? (code.of?.is === 'call' ? code.of : undefined)) : undefined;
-  return converted ? isStamp(converted) : STAMP.test(words(...namesIn(code)));
-}
-
-/** It stores a constant, a member of an enum or a stamp, which its caller may pass. */
-function storesMark(value: Code, { fn }: Site, sites: Sites): boolean {
-  const position = fn.parameters.findIndex(({ name }) => namesIn(value).includes(name));
-  const passed = sites.callersOf(fn).flatMap(({ call }) => call.args[position]?.value ?? []);
-  return (passed.length > 0 ? passed : [value]).every(
-    (code) =>
-      code.is === 'constant' ||
-      (code.is !== 'call' && 'name' in code && /^[A-Z_]+$/.test(code.name)) ||
-      isStamp(code),
-  );
-}
-
-/** Whether the call is in a `finally`, an `ensure` or a `defer`. */
-function runsOnExit({ fn, line }: Use): boolean {
-  let found = false;
-  walk(fn.body, (code) => {
-    const cleanup = code.is === 'try' ? code.finally : code.is === 'defer' ? code.call : undefined;
-    if (cleanup)
-      walk(cleanup, (one) => {
-        found ||= one.line === line;
-      });
-  });
-  return found;
-}
-
-/** Whether a removal follows other work, or is in a function that is called when work has ended. */
-function endsWork(removal: Use, onKey: readonly Site[], sites: Sites): boolean {
-  return (
-    runsOnExit(removal) ||
-    [FINISH, RELEASE].some((one) => one.test(words(removal.fn.name))) ||
-    followsWork(removal, onKey, sites)
-  );
-}
-
-/** Whether its function does other work before it, and after the line `since`. */
-function followsWork({ fn, line }: Use, onKey: readonly Site[], sites: Sites, since = 0): boolean {
-  const isWork = (code: Code): boolean =>
-    code.is === 'call'
-      ? verbOfCall(code, code.name) === undefined &&
-        !isLogging(code.name, unknown(namesIn(code.of).join('.'))) &&
-        !/key$/i.test(code.name)
-      : // Ruby calls a method by its bare name.
-        code.is === 'name' || code.is === 'yield';
-  const ownLines = onKey
-    .flatMap((site) => [site, ...sites.usesOf(site.fn)])
-    .flatMap((use) => (use.fn === fn ? use.line : []));
-  let follows = false;
-  walk(fn.body, (code) => {
-    const steps = code.is === 'block' ? code.items : code.is === 'call' ? [code] : [];
-    follows ||= steps.some(
-      (step) => step.line > since && step.line < line && !ownLines.includes(step.line) && isWork(step),
-    );
-  });
-  return follows;
 }

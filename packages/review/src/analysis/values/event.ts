@@ -51,6 +51,8 @@ interface Common extends Place {
   readonly keyName?: string | undefined;
   /** The key stands for all keys of an MGET. */
   readonly several?: boolean;
+  /** It prunes a sorted set. */
+  readonly ofScores?: boolean;
   /** The time to live that the command sets. */
   readonly expiry?: Expiry | undefined;
   /** The file mentions Redis or one of its clients. */
@@ -95,10 +97,20 @@ export type Event =
   | (Common & { readonly what: 'caught'; readonly deliberate?: boolean })
   /** A branch on whether the key exists. */
   | (Common & { readonly what: 'present' | 'absent' })
-  /** A branch on whether the stored value is the one that this process wrote. */
-  | (Common & { readonly what: 'compare'; readonly same: boolean })
-  /** A comparison of the stored value with the client's clock. */
-  | (Common & { readonly what: 'clock' })
+  /** A branch on whether the stored value is the one that this process wrote. `ofField`: by HEXISTS. */
+  | (Common & { readonly what: 'compare'; readonly same: boolean; readonly ofField?: true })
+  /** A comparison of the stored value with the client's clock, or a branch of a deadline by the server's. */
+  | (Common & { readonly what: 'clock'; readonly server?: 'early' | 'late' })
+  /** A branch on the server's clock. `server-deadlines.ts` finds the deadlines among these. */
+  | (Common & {
+      readonly what: 'server-time';
+      /** It is the branch that is taken once enough time has passed. */
+      readonly isLate: boolean;
+      /** Both branches have the same one. */
+      readonly comparison: symbol;
+    })
+  /** A script that has compared the server's clock ends with this constant. */
+  | (Common & { readonly what: 'script-reply'; readonly reply: string })
   /** A branch on the key's TTL. */
   | (Common & {
       readonly what: 'remaining';
