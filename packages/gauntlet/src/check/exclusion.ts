@@ -3,6 +3,7 @@
  * use than its limit, and no slot belongs to two leases.
  */
 import type { Evidence, ObservedLease } from './evidence.ts';
+import { excesses } from './excesses.ts';
 import { formatLease } from './format-lease.ts';
 import { groupBy } from './group-by.ts';
 import type { Violation } from './violation.ts';
@@ -19,38 +20,11 @@ export function exclusion({ leases, limit }: Evidence): Violation[] {
   ];
 }
 
-interface Edge {
-  readonly at: number;
-  readonly lease: ObservedLease;
-  readonly begins: boolean;
-}
-
-/** The start and end points of all leases in time order. Ends come first on a tie. */
-function edges(all: readonly ObservedLease[]): Edge[] {
-  const both = all
-    .filter(({ from, to }) => from < to)
-    .flatMap((lease) => [
-      { at: lease.from, lease, begins: true },
-      { at: lease.to, lease, begins: false },
-    ]);
-  return both.sort((a, b) => a.at - b.at || Number(a.begins) - Number(b.begins));
-}
-
 /** One violation for each time at which the sum of the permits exceeds the limit. */
 function overLimit(what: string, all: readonly ObservedLease[], limit: number): Violation[] {
-  const now = new Set<ObservedLease>();
-  const found: Violation[] = [];
-  let sum = 0;
-  for (const { at, lease, begins } of edges(all)) {
-    sum += begins ? lease.permits : -lease.permits;
-    if (begins) now.add(lease);
-    else now.delete(lease);
-    if (begins && sum > limit) found.push(overlap(`${what}: ${sum} of ${limit} are held`, [...now], at));
-  }
-  return found;
-}
-
-function overlap(what: string, leases: readonly ObservedLease[], at: number): Violation {
-  const from = Math.min(...leases.map(({ requestedAt }) => requestedAt));
-  return { check: 'C1', text: `${what}: ${leases.map(formatLease)}`, span: { from, to: at } };
+  return excesses(all, limit).map(({ at, permits, holders }) => ({
+    check: 'C1',
+    text: `${what}: ${permits} of ${limit} are held: ${holders.map(formatLease)}`,
+    span: { from: Math.min(...holders.map(({ requestedAt }) => requestedAt)), to: at },
+  }));
 }

@@ -1,10 +1,11 @@
 /** Faults of the network between one worker and its servers. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TcpProxy } from '@holdfast/testkit';
+import { eventually, type TcpProxy } from '@holdfast/testkit';
 import type { Random } from '../random.ts';
 import { type Fault, type FaultTargets, oneTtlPlusReconnect } from './fault.ts';
 import { pickProcess } from './processes.ts';
 
+type Direction = 'up' | 'down' | 'both';
 type OnProxy = (proxy: TcpProxy, random: Random, ttlMs: number) => Promise<void>;
 
 function onOneProxy(what: string, inject: OnProxy): Fault {
@@ -23,11 +24,16 @@ function onOneProxy(what: string, inject: OnProxy): Fault {
  * Drops all traffic, then closes the connections as the kernel eventually would. Only then does a client
  * notice.
  */
-async function silent(proxy: TcpProxy, direction: 'up' | 'down' | 'both', ms: number): Promise<void> {
+function silentUntil(proxy: TcpProxy, direction: Direction, end: Promise<unknown>): Promise<unknown> {
   proxy.silence(direction, 'drop');
-  await sleep(ms);
-  proxy.heal();
-  proxy.cut();
+  return end.finally(() => {
+    proxy.heal();
+    proxy.cut();
+  });
+}
+
+async function silent(proxy: TcpProxy, direction: Direction, ms: number): Promise<void> {
+  await silentUntil(proxy, direction, sleep(ms));
 }
 
 export const loseReplies = onOneProxy('replies dropped', (proxy, random, ttlMs) =>
@@ -64,6 +70,30 @@ export const partitionHolder: Fault = {
   },
   // A link that one fault heals while another drops its bytes would carry a corrupt stream.
   exclusive: true,
+};
+
+/** Only ends a hang, if a holder never stops. */
+const ISOLATION_LIMIT_MS = 60_000;
+
+/** Has no fixed duration, so a holder that works until its signal aborts always loses its lease. */
+export const isolateHolder: Fault = {
+  what: 'holder cut off until it has stopped',
+  graceMs: oneTtlPlusReconnect,
+  exclusive: true,
+  async inject(targets, random) {
+    const { pool, resource, names } = targets;
+    const pid = await pickProcess(targets, random, 'holders');
+    const holder = pool.running.find((one) => one.pid === pid);
+    const proxies = holder && targets.proxies[holder.index];
+    if (holder === undefined || proxies === undefined) return undefined;
+    const hasStopped = async (): Promise<boolean> => {
+      const all = await Promise.all(names.map((name) => resource.contenders(name)));
+      return all.every(({ holders }) => !holders.includes(holder.pid));
+    };
+    const stopped = eventually(hasStopped, { withinMs: ISOLATION_LIMIT_MS, what: 'the holder has stopped' });
+    await Promise.all(proxies.map((proxy) => silentUntil(proxy, 'both', stopped)));
+    return {};
+  },
 };
 
 /** Likely to hit a release, or the writes of a transaction. */

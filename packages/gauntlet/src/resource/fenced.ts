@@ -23,6 +23,7 @@ export interface Operation {
 interface Holder {
   readonly pid: number;
   readonly permits: number;
+  readonly from: bigint;
 }
 
 export class FencedResource {
@@ -38,7 +39,7 @@ export class FencedResource {
   }
 
   apply(pid: number, { id, name, what, slots, permits }: Access): Operation[] {
-    if (what === 'enter') this.#enter(name, id, { pid, permits });
+    if (what === 'enter') this.#enter(name, id, { pid, permits, from: process.hrtime.bigint() });
     else this.#active.get(name)?.delete(id);
     return slots.map(([slot, token]) => ({
       id,
@@ -61,6 +62,11 @@ export class FencedResource {
     this.#active.set(name, active.set(id, one));
     const permits = [...active.values()].reduce((sum, { permits }) => sum + permits, 0);
     this.#peak.set(name, Math.max(permits, this.#peak.get(name) ?? 0));
+  }
+
+  /** When this holder entered, in ns, unless it has left. */
+  enteredAt({ name, id }: Access): bigint | undefined {
+    return this.#active.get(name)?.get(id)?.from;
   }
 
   /** The processes that use the resource under this lock's name. */

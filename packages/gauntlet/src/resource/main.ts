@@ -48,6 +48,9 @@ function setWaiting({ id, name, waits }: WaitStatus, pid: number): void {
 
 function reply(socket: Socket, pid: number, { n, ...access }: Access & { readonly n: number }): void {
   waiting.delete(access.id);
+  const { id, name, permits } = access;
+  const from = resource.enteredAt(access);
+  if (from !== undefined) history.record({ type: 'visit', id, name, permits, pid, from });
   const operations = resource.apply(pid, access);
   for (const operation of operations) history.record({ type: 'write', what: access.what, ...operation });
   const accepted = operations.every((operation) => operation.accepted);

@@ -24,6 +24,7 @@ import { sentinel } from './sentinel.ts';
 import { severalLocks } from './several.ts';
 import { soak } from './soak.ts';
 import { stalls } from './stalls.ts';
+import { stopping } from './stopping.ts';
 import { tidy } from './tidy.ts';
 import { transfers } from './transfers.ts';
 import { versions } from './versions.ts';
@@ -36,6 +37,7 @@ export const scenarios: readonly Scenario[] = [
   blocked,
   connections,
   stalls,
+  stopping,
   aftermath,
   abort,
   overload,

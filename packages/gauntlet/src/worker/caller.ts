@@ -49,6 +49,8 @@ export const COMMAND_TIMEOUT_MS = 1_000;
 const REPLY_GRACE_MS = 100;
 /** For how many ttls a holder is blocked. By then, another caller has got the lock and has written. */
 const BLOCK_TTLS = 1.6;
+/** The longest delay that a timer supports. */
+const ENDLESS_MS = 2 ** 31 - 1;
 
 /** @param index counts the callers of this process */
 export async function runCaller(caller: Caller, index: number): Promise<void> {
@@ -242,12 +244,18 @@ async function work(caller: Caller, { id, name, permits }: Request, hold: Hold):
   const { settings, resource, random } = caller;
   const write = (what: 'enter' | 'leave') => resource.write({ id, name, what, permits, slots: hold.slots });
   await write('enter');
-  const long = random.next() < settings.longHolds;
-  const holdMs = long ? settings.ttlMs * random.between(1.1, 1.5) : random.between(0, settings.holdMs);
+  const holdMs = holdMsOf(caller);
   const signal = settings.stopsEarly ? AbortSignal.any([hold.signal, caller.shutdown]) : undefined;
   if (holdMs > 0) await sleep(holdMs, undefined, { signal }).catch(() => {});
+  if (settings.stopMs > 0 && hold.signal.aborted) await sleep(settings.stopMs);
   if (random.next() < settings.blocks && !hold.signal.aborted) block(caller, id);
   await write('leave');
+}
+
+function holdMsOf({ settings, random }: Caller): number {
+  if (settings.stopMs > 0) return ENDLESS_MS;
+  const long = random.next() < settings.longHolds;
+  return long ? settings.ttlMs * random.between(1.1, 1.5) : random.between(0, settings.holdMs);
 }
 
 /** Blocks the event loop, like a long computation or garbage collection. */

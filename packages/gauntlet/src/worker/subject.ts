@@ -35,10 +35,15 @@ export interface Settings {
   readonly ttlMs: number;
 }
 
-export function libraryLock(holdfast: Holdfast, { ttlMs }: Settings): Lockable {
+interface CoolingSettings extends Settings {
+  /** Left out instead of 0, since the semaphores of released versions reject the option. */
+  readonly cooldownMs?: number;
+}
+
+export function libraryLock(holdfast: Holdfast, settings: CoolingSettings): Lockable {
   return {
     async acquire(name, { waitMs, signal }) {
-      const lock = holdfast.lock(name, { ttlMs });
+      const lock = holdfast.lock(name, settings);
       const lease = await (waitMs === undefined
         ? lock.tryAcquire()
         : lock.acquire({ waitMs, ...(signal && { signal }) }));
@@ -71,13 +76,14 @@ export function libraryAdopted(holdfast: Holdfast, { ttlMs }: Settings): Lockabl
 
 export function librarySemaphore(
   holdfast: Holdfast,
-  { ttlMs, limit, slots, mixed }: Settings & Extract<Subject, { kind: 'semaphore' }>,
+  settings: CoolingSettings,
+  { limit, slots, mixed }: Extract<Subject, { kind: 'semaphore' }>,
   random: Random,
 ): Lockable {
   return {
     async acquire(name, { permits, waitMs, signal }) {
       const options = mixed ? { slots: random.below(2) === 0, renew: random.below(8) > 0 } : { slots };
-      const semaphore = holdfast.semaphore(name, { ttlMs, limit, ...options });
+      const semaphore = holdfast.semaphore(name, { ...settings, limit, ...options });
       const lease = await (waitMs === undefined
         ? semaphore.tryAcquire({ permits })
         : semaphore.acquire({ permits, waitMs, ...(signal && { signal }) }));
