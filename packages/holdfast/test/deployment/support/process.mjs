@@ -3,6 +3,7 @@
  * others. Each holder adds its weight to a counter on the server, which reveals any grant beyond the
  * capacity.
  */
+import { once } from 'node:events';
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../behaviour/programs/connect.mjs';
 import { withoutLongTimers } from '../../suites/long-timers.mjs';
@@ -17,6 +18,9 @@ const counter = await connect('ioredis', ports[0]);
 const leases = new Map();
 const flights = new Map();
 let permits = [];
+
+/** All processes share the monotonic clock. */
+const sharedMs = () => Number(process.hrtime.bigint()) / 1e6;
 
 /** These decode any payload without complaint, so they would turn a mistaken one into a value. */
 const CODECS = {
@@ -41,6 +45,24 @@ const COMMANDS = {
     const lease = await withoutLongTimers(() => whole.acquire());
     leases.set(name, lease);
     return { handedOff, token: lease.fencingToken, remainingMs: lease.remainingMs() };
+  },
+  /**
+   * Acquires the full capacity with options that end the lease early, and releases it once it is lost. Returns
+   * why it was lost, and when it was requested.
+   */
+  async lose({ where, use, name, limits }) {
+    const requestedAt = sharedMs();
+    const lease = await USES[use](on[where], name)[0].acquire(limits);
+    if (!lease.signal.aborted) await once(lease.signal, 'abort');
+    await lease.release();
+    return { reason: lease.signal.reason.reason, requestedAt };
+  },
+  /** Waits for the full capacity, and releases it. Returns when it was granted. */
+  async 'pass through'({ where, use, name }) {
+    const lease = await USES[use](on[where], name)[0].acquire();
+    const grantedAt = sharedMs();
+    await lease.release();
+    return grantedAt;
   },
   release: ({ name }) => leases.get(name).release(),
   'read the clock': async () => performance.timeOrigin + performance.now(),

@@ -4,16 +4,19 @@
  */
 
 const options = { ttlMs: 60_000, waitMs: 30_000 };
+const COOLDOWN_MS = 1_000;
 
 const exclusive = (lock) => [
-  { weight: 1_000, acquire: () => lock.acquire(), tryAcquire: () => lock.tryAcquire() },
+  { weight: 1_000, acquire: (limits) => lock.acquire(limits), tryAcquire: () => lock.tryAcquire() },
 ];
 
 export const USES = {
   lock: (holdfast, name) => exclusive(holdfast.lock(name, options)),
   'lock without renewal': (holdfast, name) => exclusive(holdfast.lock(name, { ...options, renew: false })),
-  'lock with a cooldown': (holdfast, name) => exclusive(holdfast.lock(name, { ...options, cooldownMs: 100 })),
-  'lock with a minimum hold': (holdfast, name) => exclusive(lockWithMinHold(holdfast, name)),
+  'lock with a cooldown': (holdfast, name) =>
+    exclusive(holdfast.lock(name, { ...options, cooldownMs: COOLDOWN_MS })),
+  'lock with a minimum hold': (holdfast, name) =>
+    exclusive(ifSupported({ minHoldMs: 300 }, (all) => holdfast.lock(name, all))),
   'set of locks': (holdfast, name) => exclusive(holdfast.all([`${name}:a`, `${name}:b`], options)),
   'set of many locks': (holdfast, name) => {
     // One script cannot take locks with different ttls.
@@ -24,34 +27,41 @@ export const USES = {
   semaphore: (holdfast, name) => permitsOf(holdfast.semaphore(name, { ...options, limit: 4 })),
   'semaphore with slots': (holdfast, name) =>
     permitsOf(holdfast.semaphore(name, { ...options, limit: 4, slots: true })),
-  'read-write lock'(holdfast, name) {
-    const { read, write, upgradeable } = holdfast.readWrite(name, options);
-    const upgraded = async () => {
-      const lease = await upgradeable.acquire();
-      await lease.upgrade();
-      return lease;
-    };
-    return [
-      ...exclusive(write),
-      { weight: 1, acquire: () => read.acquire() },
-      { weight: 1_000, acquire: upgraded },
-    ];
-  },
+  'semaphore with a cooldown': (holdfast, name) =>
+    permitsOf(
+      ifSupported({ cooldownMs: COOLDOWN_MS }, (all) => holdfast.semaphore(name, { ...all, limit: 4 })),
+    ),
+  'read-write lock': (holdfast, name) => sidesOf(holdfast.readWrite(name, options)),
+  'read-write lock with a cooldown': (holdfast, name) =>
+    sidesOf(ifSupported({ cooldownMs: COOLDOWN_MS }, (all) => holdfast.readWrite(name, all))),
 };
+
+function sidesOf({ read, write, upgradeable }) {
+  const upgraded = async () => {
+    const lease = await upgradeable.acquire();
+    await lease.upgrade();
+    return lease;
+  };
+  return [
+    ...exclusive(write),
+    { weight: 1, acquire: () => read.acquire() },
+    { weight: 1_000, acquire: upgraded },
+  ];
+}
 
 function permitsOf(semaphore) {
   return [4, 1, 2, 3].map((permits) => ({
     weight: 250 * permits,
-    acquire: () => semaphore.acquire({ permits }),
+    acquire: (limits) => semaphore.acquire({ ...limits, permits }),
     tryAcquire: () => semaphore.tryAcquire(permits),
   }));
 }
 
-/** A released version without `minHoldMs` only acts as a waiter. */
-function lockWithMinHold(holdfast, name) {
+/** A released version that rejects the further options takes part without them. */
+function ifSupported(further, create) {
   try {
-    return holdfast.lock(name, { ...options, minHoldMs: 300 });
+    return create({ ...options, ...further });
   } catch {
-    return holdfast.lock(name, options);
+    return create(options);
   }
 }
