@@ -17,7 +17,14 @@ export function now(): number {
   return reading + repeats * 1e-6;
 }
 
-export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+/** Resolves early if the signal aborts. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    setTimeout(resolve, ms);
+    if (signal?.aborted) resolve();
+    signal?.addEventListener('abort', () => resolve());
+  });
+}
 
 /** Lets time pass without running a timer or a microtask. */
 export function block(ms: number): void {
