@@ -1,6 +1,8 @@
-/** A `DeadlockError` advises only options that the rejected call accepts. */
+/** A `DeadlockError` advises options that help, and only those that the rejected call accepts. */
+import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
-import { Holdfast } from '../../../src/index.ts';
+import { eventually } from '../../../../testkit/src/index.ts';
+import { type AcquireOptions, Holdfast } from '../../../src/index.ts';
 
 const ignore = () => {};
 
@@ -10,6 +12,62 @@ test('a recursive singleFlight() is not told to set reentrant', async () => {
   expect(text).toMatch(/^DeadlockError.*a name of its own.*within: \[\]/);
   expect(text).not.toContain('reentrant');
 });
+
+/** Like p-queue, it starts each task from the one before, and so in the async context of that one. */
+function sharedQueue() {
+  const waiting: (() => void)[] = [];
+  const next = () => {
+    waiting.shift();
+    waiting[0]?.();
+  };
+  return <T>(task: () => Promise<T>) =>
+    new Promise<T>((resolve, reject) => {
+      if (waiting.push(() => task().then(resolve, reject).finally(next)) === 1) waiting[0]?.();
+    });
+}
+
+/** A holder awaits a task of a shared queue. Another request's task comes next, and takes the same lock. */
+async function behindHolder(reentrant: boolean, options?: AcquireOptions): Promise<string> {
+  await using holdfast = Holdfast.inMemory({ waitMs: 60_000 });
+  const lock = holdfast.lock('cart', { reentrant });
+  const enqueue = sharedQueue();
+  const events = new EventEmitter();
+  let isHolderWorking = true;
+  const queued = once(events, 'queued');
+  const holder = lock.use(async () => {
+    const task = enqueue(() => once(events, 'finish'));
+    const leave = once(events, 'leave');
+    events.emit('queued');
+    await Promise.all([task, leave]);
+    isHolderWorking = false;
+  });
+  await queued;
+  const work = () => (isHolderWorking ? 'beside the holder' : 'alone');
+  let outcome: string | undefined;
+  const other = enqueue(async () => (outcome = await lock.use(work, options).catch(String)));
+  events.emit('finish');
+  await eventually(async () => outcome ?? (options && (await holdfast.inspect('cart')).queueLength > 0));
+  events.emit('leave');
+  await holder;
+  return await other;
+}
+
+test("another request's task in a shared queue is told to pass within: []", async () => {
+  expect(await behindHolder(false)).toMatch(
+    /^DeadlockError.*; if [^;]*shared queue[^;]*, pass within: \[\]$/,
+  );
+});
+
+test.each([
+  { reentrant: false, options: { within: [] }, outcome: 'alone' },
+  { reentrant: true, options: { within: [] }, outcome: 'alone' },
+  { reentrant: true, options: undefined, outcome: 'beside the holder' },
+])(
+  'a task of a shared queue with $options runs $outcome (reentrant: $reentrant)',
+  async ({ reentrant, options, outcome }) => {
+    expect(await behindHolder(reentrant, options)).toBe(outcome);
+  },
+);
 
 test('upgrade() is not told to pass within', async () => {
   await using holdfast = Holdfast.inMemory();
