@@ -6,6 +6,24 @@ const TIMEOUT_MS = 60_000; // well above your provider's slowest reply
 const TTL_MS = 30_000; // without Redis, the lock lasts another 20 to 30 s
 const MAX_HOLD_MS = TIMEOUT_MS + 10_000; // has to outlast the request
 
+const DELETE_IF_SAME = `if redis.call('GET', KEYS[1]) == ARGV[1] then
+  redis.call('DEL', KEYS[1]) end`;
+
+/** Sends a request, and after a 401 repeats it once with a new token. */
+export async function sendWithToken(
+  holdfast: Holdfast,
+  redis: Redis,
+  refresh: (signal: AbortSignal) => Promise<string>,
+  send: (token: string) => Promise<Response>,
+): Promise<Response> {
+  const token = await accessToken(holdfast, redis, refresh);
+  const response = await send(token);
+  if (response.status !== 401) return response;
+  await response.body?.cancel();
+  await redis.eval(DELETE_IF_SAME, 1, 'crm:token', token);
+  return send(await accessToken(holdfast, redis, refresh));
+}
+
 export async function accessToken(
   holdfast: Holdfast,
   redis: Redis,

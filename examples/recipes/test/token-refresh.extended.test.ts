@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../packages/testkit/src/index.ts';
 import { SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { burst, tally } from './harness/traffic.ts';
+import { OAuthProvider } from './support/oauth-provider.ts';
 
 describe.concurrent('token refresh', () => {
   it('refreshes once per expiry for 900 concurrent callers', async () => {
@@ -13,6 +14,44 @@ describe.concurrent('token refresh', () => {
       expect(tally(replies.map(({ value }) => value))).toEqual({ [`token of ${replica}`]: 900 });
     }
     expect(fleet.journal.outcomes()).toEqual(['done', 'done']);
+  });
+
+  it('replaces a revoked token once, although 90 requests get their 401 at different times', async () => {
+    await using fleet = await startFleet('token-refresh');
+    using provider = await OAuthProvider.start();
+    await fleet.replicas[0].call('request', provider.url);
+    provider.revoke();
+    provider.holdsReplies = true;
+    let answered = 0;
+    const replies = burst(fleet, 30, (replica) =>
+      replica.call('request', provider.url).finally(() => answered++),
+    );
+    const { heldRejections, heldRefreshes } = provider;
+    await eventually(() => heldRejections.length === 90);
+    const reject = (count: number) => heldRejections.splice(0, count).map((send) => send());
+
+    // A third of them are rejected before the refresh, and a third during it.
+    reject(30);
+    await eventually(() => heldRefreshes.length > 0);
+    reject(30);
+    provider.holdsReplies = false;
+    for (const send of heldRefreshes) send();
+    // Each of the others is rejected once all earlier ones have been repeated with the new token.
+    while (heldRejections.length > 0) {
+      await eventually(() => answered === 90 - heldRejections.length);
+      reject(1);
+    }
+
+    expect(tally((await replies).map(({ value }) => value))).toEqual({ '200 contacts': 90 });
+    expect(provider.rotations).toBe(2); // the first token, and its replacement
+  });
+
+  it('returns a second 401 to the caller', async () => {
+    await using fleet = await startFleet('token-refresh');
+    using provider = await OAuthProvider.start();
+    provider.rejectsAll = true;
+    expect(await fleet.replicas[0].call('request', provider.url)).toEqual({ value: '401 invalid_token' });
+    expect(provider.rotations).toBe(2);
   });
 
   it('stores the token of a replica that is told to stop during the refresh', async () => {

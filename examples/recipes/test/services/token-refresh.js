@@ -1,4 +1,4 @@
-import { accessToken } from '../../src/token-refresh.js';
+import { accessToken, sendWithToken } from '../../src/token-refresh.js';
 
 export default ({ holdfast, redis, work, replica }) => ({
   token: (plan) =>
@@ -6,4 +6,10 @@ export default ({ holdfast, redis, work, replica }) => ({
       await work('refresh', plan, signal);
       return `token of ${replica}`;
     }),
+  request: async (url) => {
+    const refresh = async (signal) => (await fetch(`${url}/token`, { method: 'POST', signal })).text();
+    const send = (token) => fetch(`${url}/contacts`, { headers: { authorization: token } });
+    const response = await sendWithToken(holdfast, redis, refresh, send);
+    return `${response.status} ${await response.text()}`;
+  },
 });
