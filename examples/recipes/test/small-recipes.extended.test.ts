@@ -60,3 +60,41 @@ it("the guide's line releases a user's lock on a double click", async () => {
     expect(await server.command('EXISTS', 'report')).toBe(0);
   }
 });
+
+/**
+ * Runs the guide's workflow as a durable engine does: it calls the handler again for each step, replays the
+ * finished steps, and abandons the call after a new one. Every step that succeeds is delivered twice.
+ */
+async function runWorkflow(runId: string, work: (text: string) => Promise<void>): Promise<void> {
+  const guide = readFileSync(new URL('../../../docs/guides/pass-a-lock.md', import.meta.url), 'utf8');
+  const [code] = /^async function fulfil.*?^}$/ms.exec(guide) ?? [];
+  const handler = new Function('holdfast', 'console', `return ${code}`)(instance(), { log: work });
+  const finished = new Map<string, Promise<unknown>>();
+  let isAbandoned = true;
+  while (isAbandoned) {
+    isAbandoned = await new Promise<boolean>((resolve, reject) => {
+      async function run(id: string, step: () => Promise<unknown>) {
+        if (finished.has(id)) return finished.get(id);
+        finished.set(id, step().then(step));
+        await Promise.allSettled([finished.get(id)]);
+        resolve(true);
+        return new Promise(() => {});
+      }
+      handler({ event: { data: { id: 42 } }, runId, step: { run } }).then(() => resolve(false), reject);
+    });
+  }
+}
+
+it("the guide's workflow keeps its lock across repeated steps, and frees it even if one fails", async () => {
+  const order: string[] = [];
+  const runs = ['declined', 'paid', 'also paid'].map((runId) =>
+    runWorkflow(runId, async (text) => {
+      if (order.at(-1) !== runId) order.push(runId);
+      expect(await server.command('EXISTS', 'order:42')).toBe(1);
+      if (runId === 'declined' && text === 'charging') throw new Error(runId);
+    }).catch(String),
+  );
+  expect(await Promise.all(runs)).toEqual(['Error: declined', undefined, undefined]);
+  expect(order).toHaveLength(3);
+  expect(await server.command('EXISTS', 'order:42')).toBe(0);
+});

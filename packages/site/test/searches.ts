@@ -33,6 +33,8 @@ export const SEARCHES: Readonly<Record<string, readonly string[]>> = {
   'start/install': ['ERR_REQUIRE_ESM', "Error: Cannot find module 'holdfast'"],
   'guides/fencing': ['GC pause', 'zombie'],
   'guides/several-locks': ['MultiLock', 'recursive lock', 'recursive mutex', 'multiple locks'],
+  'guides/pass-a-lock': ['Inngest', 'durable execution'],
+  'guides/several-locks.html#shared-queues-and-batches': ['DataLoader'],
   'guides/read-write': ['RWMutex', 'rwlock'],
   'guides/transactions': ['optimistic locking', 'compare and swap'],
   'guides/overload': ['load shedding'],

@@ -28,6 +28,7 @@ export const KEYWORDS: Readonly<Record<string, string>> = {
     'zombie, GC, garbage collection, epoch, sequencer, FencedLock',
   'guides/several-locks.html#all-or-nothing': 'MultiLock, multiple resources',
   'guides/several-locks.html#the-same-lock-again': 'recursive, reentrancy, re-entrant, ReentrantLock, RLock',
+  'guides/pass-a-lock.html#durable-workflows-such-as-inngest': 'durable execution, step.run',
   'guides/read-write.html#read-write-locks': 'rwlock, RWMutex, shared exclusive',
   'guides/transactions.html#read-modify-write-in-redis':
     'optimistic, compare-and-swap, CAS, WatchError, atomic update',
