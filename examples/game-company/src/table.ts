@@ -2,7 +2,7 @@
 import { bad, good, ms, number } from '@holdfast/example-common';
 import Table from 'cli-table3';
 import type { CallStats, Ending, Guarded, Killed, Result } from './result.ts';
-import { LIMIT } from './rules.ts';
+import { COOLDOWN_MS, LIMIT } from './rules.ts';
 
 /** 80 columns with the borders. */
 const WIDTHS = [21, 56];
@@ -42,9 +42,10 @@ function killedCell({ ttlMs, dead, inspectedAfterMs, highest, callsMeanwhile, br
   const paint = highest > LIMIT ? bad : good;
   const broke = brokenOff > 0 ? ` (${brokenOff} aborted)` : '';
   return [
+    `TTL ${ms(ttlMs)}, cooldown ${ms(COOLDOWN_MS)}`,
     dead.length > 0
-      ? `TTL ${ms(ttlMs)}; its ${seats} permits expired after ${good(ms(last))}`
-      : `TTL ${ms(ttlMs)}; no permit left after ${bad(ms(inspectedAfterMs))}`,
+      ? `its ${seats} permits were free after ${good(ms(last))}`
+      : `no permit left after ${bad(ms(inspectedAfterMs))}`,
     `the others made ${number(callsMeanwhile)} calls meanwhile${broke}`,
     paint(`up to ${highest} calls at once on one account`),
   ].join('\n');

@@ -6,6 +6,7 @@ import type { Tally } from './protocol.ts';
 import {
   BUSY_PAUSE_MS,
   between,
+  COOLDOWN_MS,
   LIMIT,
   PAUSE_MS,
   pickAccount,
@@ -63,7 +64,7 @@ export class Team {
       this.tally.busyMs.push(performance.now() - askedAt);
       return false;
     }
-    // Abort the call if the lease is lost, because another worker may now hold the permit.
+    // Abort the call if the lease is lost, because another worker gets the permit after the cooldown.
     await this.marketplace.offer(account, lease.signal).catch((error: Error) => {
       if (!lease.lost) throw error;
     });
@@ -73,7 +74,11 @@ export class Team {
   private seats(account: number): Semaphore {
     const known = this.semaphores.get(account);
     if (known) return known;
-    const semaphore = this.holdfast.semaphore(semaphoreName(account), { limit: LIMIT, ttlMs: TTL_MS });
+    const semaphore = this.holdfast.semaphore(semaphoreName(account), {
+      limit: LIMIT,
+      ttlMs: TTL_MS,
+      cooldownMs: COOLDOWN_MS,
+    });
     this.semaphores.set(account, semaphore);
     return semaphore;
   }

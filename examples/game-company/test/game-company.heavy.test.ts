@@ -18,7 +18,8 @@ describe('the game company', { tags: ['nightly'] }, () => {
     expect(stdout).toMatch(/: 0 refused, at most [1-5] at once/);
     expect(stdout).toMatch(/"Busy, try later" [\d,]+ times, latency [\d,.]+ ms \(median\)/);
     expect(stdout).toMatch(/inspect\(\) shows \d+ permits? held on \d+ accounts?/);
-    expect(stdout).toMatch(/free again after [\d,]+ ms( to [\d,]+ ms)? \(TTL 2,000 ms\), not before/);
+    expect(stdout).toMatch(/free again after [\d,]+ ms( to [\d,]+ ms)?, not before/);
+    expect(stdout).toContain('TTL 2,000 ms, cooldown 500 ms');
     expect(stdout).toContain('got all 5 permits at once: 20 of 20');
     expect(stdout).not.toContain(ESCAPE);
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
