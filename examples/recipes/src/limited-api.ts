@@ -23,6 +23,7 @@ export async function callApi(
   const running = holdfast.semaphore(`api:${account}:running`, {
     limit: AT_ONCE,
     limitVersion,
+    cooldownMs: TIMEOUT_MS, // a request runs on if its permit expires
   });
   const starts = holdfast.semaphore(`api:${account}:starts`, {
     limit: PER_WINDOW,

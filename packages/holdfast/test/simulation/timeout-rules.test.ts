@@ -234,13 +234,35 @@ describe('minHoldMs', () => {
 
   test('outlasts maxHoldMs', () =>
     inVirtualTime(async (open) => {
-      const lock = open().holdfast.lock('a', { ...options, maxHoldMs: 1_000 });
+      const lock = open().holdfast.lock('a', { ...options, maxHoldMs: 1_000, cooldownMs: 0 });
       expect(await outcomeOf(lock.use(() => sleep(options.minHoldMs - 100)))).toBe('LeaseLostError');
       expect(await lock.tryAcquire()).toBeUndefined();
       await sleep(200);
       expect(await lock.tryAcquire()).toBeDefined();
     }));
 });
+
+test.for([
+  { values: 'a background job', limits: JOB.limits, overlaps: false },
+  { values: 'a cron job', limits: CRON.limits, overlaps: false },
+  { values: 'a job without a cooldown', limits: { ...JOB.limits, cooldownMs: 0 }, overlaps: true },
+])('with the values of $values, work that stops within 5 s overlaps: $overlaps', ({ limits, overlaps }) =>
+  inVirtualTime(async (open) => {
+    const cutOff = open();
+    let isWorking = true;
+    const first = cutOff.holdfast.lock('a', limits).use(async ({ signal }) => {
+      cutOff.cut();
+      await once(signal, 'abort');
+      await sleep(5_000);
+      isWorking = false;
+    });
+    const outcome = outcomeOf(first);
+    await sleep(100);
+    const next = open({ waitMs: Infinity }).holdfast.lock('a', limits);
+    expect(await next.use(() => isWorking)).toBe(overlaps);
+    expect(await outcome).toBe('LeaseLostError');
+  }),
+);
 
 test('cooldownMs covers a request that is sent at the last moment of a lease', () =>
   inVirtualTime(async (open) => {
