@@ -10,6 +10,7 @@ import {
   mermaidDiagrams,
   rewriteLinks,
   siteOnlyText,
+  unbrokenFigures,
 } from './markdown.ts';
 import { search } from './search.ts';
 import { STYLE } from './style.ts';
@@ -35,6 +36,7 @@ export function siteConfig({ version, base, outDir, sidebar, lab, targets }: Sit
         githubMarkdown(md);
         rewriteLinks(md, targets);
         labelCells(md);
+        unbrokenFigures(md);
         anchorCodes(md);
         anchorOptions(md);
         mermaidDiagrams(md);

@@ -3,6 +3,7 @@ import type { MarkdownRenderer } from 'vitepress';
 import { type LinkTargets, resolveLink } from '../src/links.ts';
 
 const ALLOWED_HTML = /^\s*<(!--|(a|img|source)\s|\/a>|\/?(br|details|kbd|picture|sub|summary|sup)[\s/>])/;
+const FIGURE = /(\d) (?=([µm]?s|min|[kMG]B|%)(?!\w))/g;
 
 /** VitePress compiles each page as a Vue template. This keeps `<placeholder>` and `{{` as text. */
 export function githubMarkdown(md: MarkdownRenderer): void {
@@ -63,6 +64,15 @@ export function labelCells(md: MarkdownRenderer): void {
         for (const [column, cell] of cells.entries())
           if (labels[column]) cell.attrSet('data-label', labels[column]);
     }
+  });
+}
+
+/** Keeps a figure such as "2,069 ms" on one line in a table, whose columns can be as narrow as one word. */
+export function unbrokenFigures(md: MarkdownRenderer): void {
+  md.core.ruler.after('inline', 'unbroken-figures', ({ tokens }) => {
+    const cells = tokens.filter((_, i) => tokens[i - 1]?.type === 'td_open');
+    for (const token of cells.flatMap(({ children }) => children ?? []))
+      if (token.type === 'text') token.content = token.content.replace(FIGURE, '$1\u00a0');
   });
 }
 
