@@ -17,7 +17,13 @@ export const SEARCHES: Readonly<Record<string, readonly string[]>> = {
   'recipes/run-once-more': ['debounce'],
   'recipes/postgres': ['advisory lock', 'pg_advisory_lock'],
   'recipes/show-what-is-locked': ['isLocked'],
-  'reference/safety': ['split brain', 'split-brain', 'network partition', 'starvation'],
+  'reference/safety': [
+    'split brain',
+    'split-brain',
+    'network partition',
+    'starvation',
+    'first come first served',
+  ],
   'start/concepts': ['how it works', 'glossary'],
   'start/locks': [
     'mutex',
@@ -44,6 +50,7 @@ export const SEARCHES: Readonly<Record<string, readonly string[]>> = {
   'guides/testing': ['mock'],
   'operations/troubleshooting.html#a-lock-is-stuck': ['stale lock', 'lock not released'],
   'tools/run': ['flock'],
+  'stack/adapters': ['share the client'],
   'operations/telemetry': ['Grafana'],
   'operations/limits.html#connections': ['ERR max number of clients reached'],
   'operations/permissions': ["NOPERM User app has no permissions to run the 'evalsha' command"],

@@ -209,6 +209,28 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     expect(await code.evaluate((pre) => pre.scrollWidth - pre.clientWidth)).toBe(0);
   });
 
+  test("on a phone, the diagram of a lease's life needs no scrolling", async () => {
+    const { tab, visit } = await open(390, 'light');
+    await visit('docs/start/timeouts.html');
+    const diagram = tab.locator('.vp-doc pre', { hasText: 'expiry' });
+    expect(await diagram.evaluate((pre) => pre.scrollWidth - pre.clientWidth)).toBe(0);
+  });
+
+  test("on a desktop, the home page's figures do not wrap, and its picture is legible", async () => {
+    const { tab } = await open(1280, 'light');
+    const linesOfFigures = `[...document.querySelectorAll('.vp-doc td')]
+      .filter((cell) => /^[\\d.,]+\\sms$/.test(cell.textContent))
+      .map((cell) => {
+        const range = document.createRange();
+        range.selectNodeContents(cell);
+        return range.getClientRects().length;
+      })`;
+    expect(new Set(await tab.evaluate<number[]>(linesOfFigures))).toEqual(new Set([1]));
+    const picture = `document.querySelector('.vp-doc img')`;
+    await tab.waitForFunction(`${picture}.naturalWidth > 0`);
+    expect(await tab.evaluate(`${picture}.width / ${picture}.naturalWidth`)).toBeGreaterThan(0.85);
+  });
+
   test('on a phone, the heading of a group of rows has no column name', async () => {
     const { tab, visit } = await open(375, 'light');
     await visit('docs/stack/platforms.html');

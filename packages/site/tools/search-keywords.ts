@@ -38,6 +38,7 @@ export const KEYWORDS: Readonly<Record<string, string>> = {
   'guides/scheduled-jobs.html#scheduled-jobs': 'ShedLock, onOneServer, CronJob, scheduler, Quartz',
   'guides/shutdown.html#in-docker-and-kubernetes': 'k8s',
   'guides/testing.html#in-your-unit-tests': 'mock, stub',
+  'stack/adapters.html#clients-and-adapters': 'share, reuse, existing connection',
   'recipes/limit-a-rate.html#call-an-api-with-a-rate-limit':
     'throttle, throttling, p-throttle, ratelimit, limiter, limiting, Bottleneck, leaky bucket, sliding window, quota, RPS, QPS',
   'recipes/elect-a-leader.html#elect-a-leader':
@@ -59,6 +60,7 @@ export const KEYWORDS: Readonly<Record<string, string>> = {
   'recipes/show-what-is-locked.html#show-what-is-locked': 'isLocked, isBusy',
   'reference/safety.html#safety':
     'split brain, network partition, netsplit, Jepsen, consistency, correctness',
+  'reference/safety.html#on-one-server': 'first come first served',
   'reference/safety.html#when-the-queue-is-not-fair': 'starvation, fairness',
   'reference/options.html#names-and-prefixes': 'namespace',
   'operations/troubleshooting.html#a-lock-is-stuck': 'orphaned, abandoned, dangling',
