@@ -75,7 +75,7 @@ describe.each<[Extension, success: string, failure: string, head?: string]>([
   ['rb', 'exit(true)', 'exit(false)'],
   ['rb', 'exit 0', 'abort "no payslips"'],
   ['php', 'exit', 'exit(1)'],
-  ['php', "die('done')", "die('payslips failed')"],
+  ['php', "die('done')", 'die(1)'],
   ['go', 'os.Exit(0)', 'os.Exit(1)'],
   ['go', 'os.Exit(0)', 'log.Fatal("no payslips")'],
   ['go', 'os.Exit(0)', 'panic("no payslips")'],
@@ -124,13 +124,27 @@ process.exit(0);`;
   expect(await script('payslips', body)).toEqual([]);
 });
 
-test('an unknown status after the release may be a success', async () => {
-  const body = `if (await holiday(month)) process.exit(0);
-const status = await pay(month);
+test.for(['result', 'result.errorCode', 'result.Failed', 'Number(result.failed)', 'Status.NoError'])(
+  'the status `%s` after the release may be a success',
+  async (status) => {
+    const body = `if (await holiday(month)) process.exit(0);
+const result = await pay(month);
 REMOVE;
-process.exit(status);`;
-  expect(await script('lock:payslips', body)).toEqual(['no-expiry certain']);
-});
+process.exit(${status});`;
+    expect(await script('lock:payslips', body)).toEqual(['no-expiry certain']);
+    expect(await script('payslips', body)).toEqual(['no-expiry likely']);
+  },
+);
+
+test.for(['"done, $count errors"', `'{"error":0}'`, "json_encode(['error' => 0])"])(
+  'PHP exits with 0 after it prints %s',
+  async (message) => {
+    const { main, when, taken, remove } = LANGUAGES.php;
+    const steps = [when(taken, 'exit'), when('holiday(month)', 'exit'), '$count = pay(month);', `${remove};`];
+    const text = main([...steps, `die(${message});`].join('\n')).replaceAll('KEY', 'lock:payslips');
+    expect(await faultsIn('job.php', text)).toEqual(['no-expiry certain']);
+  },
+);
 
 test('a lock by name that is released only before a failing exit is still reported', async () => {
   const body = 'if (await rejected(month)) { REMOVE; process.exit(1); }\nprocess.exit(0);';

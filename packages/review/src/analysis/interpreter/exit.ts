@@ -6,7 +6,7 @@ import { compare, decide } from '../values/branches.ts';
 import type { Event } from '../values/event.ts';
 import type { Outcome } from '../values/outcome.ts';
 import { answered, events, type Scope, type State } from '../values/scope.ts';
-import { identity, NULL, truth, type Value } from '../values/value.ts';
+import { NULL, truth, type Value } from '../values/value.ts';
 import { marked } from './exits-after-error.ts';
 import type { Interpreter, Path } from './interpreter.ts';
 import type { Attempt, Invocation } from './invocation.ts';
@@ -39,8 +39,8 @@ export function exitCall(invocation: Invocation): Attempt {
 }
 
 const ALWAYS_FAILS = /^(abort|panic|fatal|failfast)/i;
-/** The name of a status, as in `EXIT_FAILURE` and `os.EX_SOFTWARE`, or the message of PHP's `die`. */
-const FAILURE = /fail|error|fatal|unable|can ?not|could ?not|\bEX_(?!OK)/i;
+/** The name of a constant. A variable such as `errorCode` may well be 0. */
+const FAILURE = /\b(EXIT_FAILURE|EX_(?!OK)[A-Z]+)$|^[A-Z]\w*\.(Fail(ed|ure)|Error|FAIL(ED|URE)|ERROR)$/;
 
 /** Whether the exit is known to report a failure. */
 function reportsFailure({ call, args, state, scope }: Invocation): boolean {
@@ -52,8 +52,8 @@ function reportsFailure({ call, args, state, scope }: Invocation): boolean {
   if (status.is === 'constant' && typeof status.value === 'boolean')
     return status.value !== (language === 'ruby');
   // PHP prints a string and exits with 0, whereas Python exits with 1.
-  const isMessage = status.is === 'text' || (status.is === 'constant' && typeof status.value === 'string');
-  return isMessage && language !== 'python' ? FAILURE.test(identity(status)) : truth(status) === true;
+  const isNumber = status.is === 'constant' && typeof status.value === 'number';
+  return (isNumber || language === 'python') && truth(status) === true;
 }
 
 /** The path has passed `if (status)` or `if (status != 0)`. */
