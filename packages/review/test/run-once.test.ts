@@ -62,6 +62,7 @@ describe.each<[Extension, success: string, failure: string, head?: string]>([
   ['js', 'process.exit(0)', 'process.exit(1)'],
   ['js', 'process.exit()', 'process.exit(-1)'],
   ['js', 'process.exit(0)', 'process.abort()'],
+  ['js', 'process.exit(0)', 'process.exit(child.status || 1)'],
   ['js', 'process.exit(0)', 'throw new Error()'],
   ['js', 'process.exit(DONE)', 'process.exit(RETRY)', 'const DONE = 0;\nconst RETRY = 75;\n'],
   ['js', 'process.exit(Status.Ok)', 'process.exit(Status.Failed)'],

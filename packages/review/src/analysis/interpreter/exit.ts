@@ -4,6 +4,7 @@ import { walk } from '../../syntax/walk.ts';
 import { exitOf } from '../symbols/exits.ts';
 import { compare, decide } from '../values/branches.ts';
 import type { Event } from '../values/event.ts';
+import { amountOf } from '../values/expiry-amount.ts';
 import type { Outcome } from '../values/outcome.ts';
 import { answered, events, type Scope, type State } from '../values/scope.ts';
 import { NULL, truth, type Value } from '../values/value.ts';
@@ -56,8 +57,9 @@ function reportsFailure({ call, args, state, scope }: Invocation): boolean {
   return (isNumber || language === 'python') && truth(status) === true;
 }
 
-/** The path has passed `if (status)` or `if (status != 0)`. */
+/** It is `status || 1`, or the path has passed `if (status)` or `if (status != 0)`. */
 function isKnownNonZero(status: Value, state: State): boolean {
+  if (amountOf(status) === 'positive') return true;
   return [...decide(status), ...(compare('!=', status, { is: 'constant', value: 0 }) ?? [])].some(
     ({ yes, fact }) =>
       yes && fact !== undefined && truth(answered(state, fact.name) ?? status) === fact.holds,
