@@ -214,7 +214,7 @@ test('a rate limit that waits for a stored time is not judged as a lock', async 
     'a.js': `export const acquire = (host) => redis.eval("${script}", 1, 'crawl:' + host);`,
   });
   expect(findings).toEqual([]);
-  expect(inventory).toMatchObject([{ status: 'not-understood', timeout: 'unknown' }]);
+  expect(inventory).toMatchObject([{ status: 'not-understood' }]);
 });
 
 test('a lock with a deadline can change hands, so its release has to check the owner', async () => {
@@ -227,4 +227,12 @@ test("the same script with the caller's time depends on the client's clock", asy
   const text = CALLERS.js(`"local now = ARGV[2] ${TAKES_OVER}"`, `"${RELEASE}"`);
   const { findings } = await scanFiles({ 'a.js': text.replace('token)))', 'token, Date.now())))') });
   expect(findings.map(({ fault }) => fault)).toEqual(['client-clock']);
+});
+
+test.for([
+  ['logs an overdue holder', whenOverdue("redis.log(redis.LOG_NOTICE, 'overdue')")],
+  ['refuses a late request', `if now > tonumber(ARGV[2]) then return 0 end ${NEVER_TAKES_OVER}`],
+])('a script without a caller that only %s has no timeout', async ([, script]) => {
+  const { inventory } = await scanFiles({ 'take.lua': `${SECONDS}\n${script}` });
+  expect(inventory).toMatchObject([{ status: 'not-understood', timeout: 'no' }]);
 });

@@ -44,18 +44,9 @@ const OPTIONAL =
   /\bif\b.{0,40}(ARGV\[\d\]|ttl|expir\w*|timeout)\)?\s*(>\s*0|[~=]=\s*(0|nil|''|""|['"]0['"]))|\bif\s+(ARGV\[\d\]|\w+)\s+then\s+redis\.p?call\(.p?expire/i;
 const SETS_EXPIRY = /['"](px|ex|h?p?expire(at)?|p?setex|zremrangebyscore)['"]/i;
 const MAY_HIDE_EXPIRY = /unpack|['"](zrem|hdel)['"]/i;
-/** `now > deadline` or `deadline - now > 0` */
-const COMPARES_TIME = /\b(now|time)\w*[\w\s()[\]+*-]{0,40}?[<>]|[<>]=?[\s(]*(tonumber\()?\w*(now|time)/i;
 
 export function timeoutOfScript(source: string): Timeout {
   if (SETS_EXPIRY.test(source)) return OPTIONAL.test(source) ? 'unknown' : 'yes';
-  if (
-    sends(source, 'time') &&
-    withoutComments(source)
-      .split('\n')
-      .some((line) => COMPARES_TIME.test(line))
-  )
-    return 'unknown';
   // A script may also remove stale holders one by one.
   return MAY_HIDE_EXPIRY.test(source) ? 'unknown' : 'no';
 }
