@@ -36,6 +36,8 @@ export const RENEW =
 /** Maintenance code, which removes the locks of others on purpose. */
 export const FORCED =
   /\b(force|forcibly|reset|admin|break|sweep|purge|flush|stale|ghost|expired|stuck|orphan(ed)?)\b|\b(clear|clean|cleanup) (all|expired)\b/;
+/** Functions that remove the holders that have crashed. */
+export const SWEEP = /\b(stale|expired|dead|prune|reap|sweep)\b/;
 /** Other uses of SET NX and of counters. */
 export const NOT_A_LOCK =
   /dedup|idempot|\bnonce|\bseen\b|throttl|\brate ?limit|cool ?down|debounc|lockout|\botp\b|\bonce\b|\bsent\b|\bprocessed\b|\bnotified\b|\b(login|failed) (attempt|fail)/;

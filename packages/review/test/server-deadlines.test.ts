@@ -236,3 +236,16 @@ test.for([
   const { inventory } = await scanFiles({ 'take.lua': `${SECONDS}\n${script}` });
   expect(inventory).toMatchObject([{ status: 'not-understood', timeout: 'no' }]);
 });
+
+test.for([
+  ['heartbeat', ['no-expiry']],
+  ['finish', ['no-expiry']],
+  ['reap', []],
+] as const)('an overdue lock that only `%s` deletes has the faults %j', async ([name, faults]) => {
+  const check = `${SECONDS} if now > ${UNTIL} then redis.call('DEL', KEYS[1]) return 0 end return 1`;
+  const { findings } = await scanFiles({
+    'a.js': `${CALLERS.js(`"${SECONDS} ${NEVER_TAKES_OVER}"`, `"${RELEASE}"`)}
+export const ${name} = () => redis.eval("${check}", 1, 'lock:compact');`,
+  });
+  expect(findings.map(({ fault }) => fault)).toEqual(faults);
+});

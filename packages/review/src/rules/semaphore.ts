@@ -4,7 +4,7 @@ import type { Path } from '../analysis/interpreter/interpreter.ts';
 import type { Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';
-import { ADMISSION, words } from '../vocabulary.ts';
+import { ADMISSION, SWEEP, words } from '../vocabulary.ts';
 import { confidenceIn, mayAcquire, onKeyOf, type Site } from './classify-permits.ts';
 import type { Confidence } from './fault.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
@@ -99,7 +99,7 @@ function asChecker(paths: readonly [Path, ...Path[]]): Entry[] {
 /** A removal that comes before an addition, or is in a function that is named after stale entries. */
 function isSweep({ path, change }: Use): boolean {
   return (
-    /\b(stale|expired|dead|prune|reap|sweep)\b/.test(words(locationOf(change).function)) ||
+    SWEEP.test(words(locationOf(change).function)) ||
     (!change.failed && path.events.some(({ what, key }) => what === 'enter' && key === change.key))
   );
 }

@@ -12,7 +12,7 @@
 import { callStack, type Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';
-import { RELEASE } from '../vocabulary.ts';
+import { SWEEP } from '../vocabulary.ts';
 import type { Access, Hold } from './hold.ts';
 import { callersOf } from './location.ts';
 import type { Lock } from './lock.ts';
@@ -23,13 +23,13 @@ export const expiries = (hold: Hold): Access[] => hold.expires.filter(({ ttl }) 
 /** The comparisons with a clock that end the lock. */
 function clocksOf({ holds, won, elsewhere }: Lock): Event[] {
   // The comparison on a refused path is the one that takes the lock over.
-  // A crashed holder runs no release, so a deadline that only the release checks ends nothing.
+  // A crashed holder neither releases nor renews, so a deadline that only it checks ends nothing.
   return [
     ...holds.filter(({ got }) => got === 'no').flatMap(({ clocks }) => clocks),
     ...won.flatMap(({ clocks, before }) =>
       clocks.filter((one) => isClientClock(one) || before.includes(one)),
     ),
-    ...elsewhere.clocks.filter((one) => isClientClock(one) || !RELEASE.test(callersOf(one))),
+    ...elsewhere.clocks.filter((one) => isClientClock(one) || SWEEP.test(callersOf(one))),
   ];
 }
 
