@@ -249,3 +249,9 @@ export const ${name} = () => redis.eval("${check}", 1, 'lock:compact');`,
   });
   expect(findings.map(({ fault }) => fault)).toEqual(faults);
 });
+
+test('a release that waits for a minimum time still has to check the owner', async () => {
+  const take = "if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', 30000) then return 1 end return 0";
+  const release = `${SECONDS} if now > tonumber(ARGV[2]) then redis.call('DEL', KEYS[1]) end`;
+  expect(await review(take, release)).toEqual(['judged yes blind-delete']);
+});

@@ -5,15 +5,21 @@ import type { Access, Hold } from './hold.ts';
 import { locationId, locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
 import { type Violation, violation } from './rule.ts';
+import { clocksOf, isClientClock } from './timeout.ts';
 
 /** The deletes by which a holder releases the lock. */
-export function releasesOf({ holds, won, elsewhere }: Lock): Access[] {
+export function releasesOf(lock: Lock): Access[] {
+  const { holds, won, elsewhere } = lock;
+  // A release may also look at the server's clock, for example to keep the lock for a minimum time.
+  const deadlines = new Set(clocksOf(lock));
+  const isTakeover = ({ clock }: Access): boolean =>
+    clock !== undefined && (isClientClock(clock) || deadlines.has(clock));
   // A release may ask "is it mine?" by trying to acquire again.
   const checked = holds
     .flatMap((hold) => hold.deletes)
-    .filter(({ guard, clock }) => (guard === 'compared' || guard === 'stale') && !clock);
+    .filter((one) => (one.guard === 'compared' || one.guard === 'stale') && !isTakeover(one));
   return [...won.flatMap((hold) => hold.deletes), ...checked, ...elsewhere.deletes].filter(
-    ({ clock, guard, ttl }) => (clock === undefined || guard === 'compared') && ttl === undefined,
+    (one) => (!isTakeover(one) || one.guard === 'compared') && one.ttl === undefined,
   );
 }
 

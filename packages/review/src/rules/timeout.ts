@@ -21,7 +21,7 @@ import type { Lock } from './lock.ts';
 export const expiries = (hold: Hold): Access[] => hold.expires.filter(({ ttl }) => ttl === undefined);
 
 /** The comparisons with a clock that end the lock. */
-function clocksOf({ holds, won, elsewhere }: Lock): Event[] {
+export function clocksOf({ holds, won, elsewhere }: Lock): Event[] {
   // The comparison on a refused path is the one that takes the lock over.
   // A crashed holder neither releases nor renews, so a deadline that only it checks ends nothing.
   return [
