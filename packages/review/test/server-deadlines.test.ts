@@ -255,3 +255,12 @@ test('a release that waits for a minimum time still has to check the owner', asy
   const release = `${SECONDS} if now > tonumber(ARGV[2]) then redis.call('DEL', KEYS[1]) end`;
   expect(await review(take, release)).toEqual(['judged yes blind-delete']);
 });
+
+test('a counter leaks although its hash also has the time of the next call', async () => {
+  const take = `${SECONDS} if now < ${UNTIL} then return 0 end redis.call('HSET', KEYS[1], 'until', now + 1)
+    if tonumber(redis.call('HGET', KEYS[1], 'active')) >= 3 then return 0 end
+    redis.call('HINCRBY', KEYS[1], 'active', 1) return 1`;
+  expect(await review(take, "redis.call('HINCRBY', KEYS[1], 'active', -1)")).toEqual([
+    'judged no semaphore-leak',
+  ]);
+});

@@ -108,8 +108,11 @@ function takeoversAfter(check: Event, run: readonly Event[], claims: readonly Ev
         isRemoval(event) &&
         later.slice(at).some((one) => one.key === event.key && isOneOf(one.what, 'enter', 'acquire'))
       );
-    // A holder that is admitted below a limit replaces nobody.
-    return replacesHolder(event, claims) && !precedingOnKey(event, run).some(({ what }) => what === 'limit');
+    // A holder that is admitted below a limit replaces nobody, and nor does a field beside the count.
+    const checks = isHashWrite(event) ? run : precedingOnKey(event, run);
+    return (
+      replacesHolder(event, claims) && !checks.some((one) => one.what === 'limit' && one.key === event.key)
+    );
   });
   const having = (state: KeyState): Event[] =>
     changes.filter((event) => stateAfter(precedingOnKey(event, run)) === state);
