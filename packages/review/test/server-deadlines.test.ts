@@ -110,6 +110,10 @@ describe.each([
       `if ${HELD} and ${UNTIL} > now and not (${OWNS}) then return 0 end ${STORE}`,
     ],
     [
+      'a check for a missing deadline',
+      `if ${HELD} then local ends = ${UNTIL} if not ends or ends > now then return 0 end end ${STORE}`,
+    ],
+    [
       'HSETNX',
       `if redis.call('HSETNX', KEYS[1], 'owner', ARGV[1]) == 0 and now < ${UNTIL} then return 0 end ${STORE}`,
     ],
@@ -164,6 +168,10 @@ test.for([
   [
     'pauses between holders, with HEXISTS',
     `if redis.call('HEXISTS', KEYS[1], 'owner') == 1 or now < ${UNTIL} then return 0 end ${STORE}`,
+  ],
+  [
+    'lets a forced call take over',
+    `if ${HELD} and not (ARGV[2] == 'force' and ${UNTIL} < now) then return 0 end ${STORE}`,
   ],
   [
     'lets only the holder renew',
@@ -263,4 +271,16 @@ test('a counter leaks although its hash also has the time of the next call', asy
   expect(await review(take, "redis.call('HINCRBY', KEYS[1], 'active', -1)")).toEqual([
     'judged no semaphore-leak',
   ]);
+});
+
+test('a pause between holders is no timeout of a lock that has a state', async () => {
+  const take = `${SECONDS} if redis.call('HGET', KEYS[1], 'state') == 'busy' then return 0 end
+    if (${UNTIL} or 0) > now then return 0 end redis.call('HSET', KEYS[1], 'state', 'busy') return 1`;
+  const release = `${SECONDS} redis.call('HSET', KEYS[1], 'state', 'idle', 'until', now + 5)`;
+  expect((await review(take, release)).join()).not.toContain('yes');
+});
+
+test('a holder that is let in before the deadline is checked is not refused', async () => {
+  const take = `${SECONDS} if ${OWNS} then return 1 end if (${UNTIL} or 0) > now then return 0 end ${STORE}`;
+  expect(await review(take)).toEqual([expect.stringMatching(/^judged yes/)]);
 });

@@ -8,18 +8,19 @@ import { type Event, isOneOf } from '../analysis/values/event.ts';
 import { identity } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
 
+/** The events of one call of a script, on one path. */
+type Run = readonly Event[];
+
 /** One branch of a comparison with the server's clock, on one path. */
 interface Branch {
   readonly check: Extract<Event, { what: 'server-time' }>;
   readonly takeovers: readonly Event[];
-  /** The events of the script on this path. */
-  readonly run: readonly Event[];
+  readonly run: Run;
 }
 
 /** Rewrites the comparisons that decide a takeover as `clock` events. Takes the paths of one entry point. */
 export function withServerDeadlines(paths: readonly Path[]): readonly Path[] {
   if (!paths.some(({ events }) => events.some(({ what }) => what === 'server-time'))) return paths;
-  // The events of each call of a script, on each path.
   const runs = paths.flatMap(({ events }) =>
     groupBy(
       events.filter(({ atomic }) => atomic !== undefined),
@@ -32,9 +33,12 @@ export function withServerDeadlines(paths: readonly Path[]): readonly Path[] {
       .filter((event) => event.what === 'server-time')
       .map((check) => ({ check, run, takeovers: takeoversAfter(check, run, claims) })),
   );
+  const timeless = runs.filter((run) => !run.some(({ what }) => what === 'server-time'));
   const clocks = new Map<Event, Event[]>();
   for (const comparison of groupBy(branches, ({ check }) => check.comparison)) {
-    const keys = keysDecidedBy(comparison);
+    const { atomic } = comparison[0].check;
+    const others = timeless.filter(([first]) => first.atomic === atomic);
+    const keys = keysDecidedBy(comparison, others);
     for (const { check } of keys.length > 0 ? comparison : [])
       clocks.set(
         check,
@@ -47,29 +51,44 @@ export function withServerDeadlines(paths: readonly Path[]): readonly Path[] {
   }));
 }
 
-/** The keys that are taken over after the deadline, in cases in which they are not before it. */
-function keysDecidedBy(comparison: readonly Branch[]): string[] {
+/**
+ * The keys that are taken over after the deadline, in cases in which they are not before it.
+ *
+ * @param others the runs of the same call that do not compare the time
+ */
+function keysDecidedBy(comparison: readonly [Branch, ...Branch[]], others: readonly Run[]): string[] {
   const early = comparison.filter(({ check }) => !check.isLate);
   const late = comparison.filter(({ check }) => check.isLate);
   return [...new Set(late.flatMap(({ takeovers }) => takeovers.map(({ key }) => key)))].filter((key) => {
-    const refusals = early
-      .filter((branch) => refuses(branch, key))
-      .flatMap((branch) => replyOf(branch) ?? []);
+    const refusals = early.filter((branch) => refuses(branch, key)).flatMap(({ run }) => replyOf(run) ?? []);
+    if (others.some((run) => refusesAtAnyTime(run, key, comparison[0].check.key, refusals))) return false;
     // A script that writes the key and still refuses its caller only keeps a record.
     const takes = (branch: Branch): boolean =>
       branch.takeovers.some(
-        (one) => one.key === key && (isRemoval(one) || !refusals.includes(replyOf(branch) ?? '')),
+        (one) => one.key === key && (isRemoval(one) || !refusals.includes(replyOf(branch.run) ?? '')),
       );
     return late.some(takes) && (!early.some(takes) || (late.every(takes) && !early.every(takes)));
   });
 }
 
-const replyOf = ({ run }: Branch): string | undefined =>
-  run.find((event) => event.what === 'script-reply')?.reply;
+const replyOf = (run: Run): string | undefined => run.find((event) => event.what === 'script-reply')?.reply;
 
 function refuses({ run, takeovers }: Branch, key: string): boolean {
   const state = stateAfter(run.filter((event) => event.key === key));
   return takeovers.length === 0 && state !== 'free' && state !== 'own';
+}
+
+/**
+ * It refuses its caller because of the holder, without a look at the deadline. A check for a missing deadline
+ * is no such case, and is visible only if the deadline's key is known.
+ */
+function refusesAtAnyTime(run: Run, key: string, deadlineKey: string, refusals: readonly string[]): boolean {
+  return (
+    deadlineKey !== '' &&
+    refusals.includes(replyOf(run) ?? '') &&
+    ['held', 'own'].includes(stateAfter(run.filter((event) => event.key === key))) &&
+    !run.some((event) => event.what === 'absent' && event.key === deadlineKey)
+  );
 }
 
 type KeyState = 'free' | 'own' | 'held' | 'unknown';

@@ -165,23 +165,21 @@ export class Sender {
     const list = (values: readonly Value[]): Value => ({ is: 'list', items: [NULL, ...values] });
     let began: State = { ...state, group: { id: ++this.#groups, atomic: true, replies: [] } };
     began = set(set(began, `${inner.id}.KEYS`, list(keys)), `${inner.id}.ARGV`, list(args));
+    const readsTime = /['"]time['"]/i.test(source);
     const ended = interpreter.body(fn, began, inner).map(
       (one): Outcome => ({
         how: 'on',
         value: asReply(scope, scriptReply(one.value)),
-        state: { ...this.#withReply(one, inner), group: state.group },
+        state: { ...(readsTime ? this.#withReply(one, inner) : one.state), group: state.group },
       }),
     );
     // Any script may be an acquire that gets no reply. The rules drop this event if no path acquires here.
     return /set/i.test(source) ? [...mergePaths(ended), failure()] : mergePaths(ended);
   }
 
-  /** After a comparison with the server's clock, the reply tells a takeover from a refusal. */
+  /** In a script that reads the server's clock, the reply tells a takeover from a refusal. */
   #withReply({ value, state }: Outcome, script: Scope): State {
-    const comparesTime = events(state).some(
-      ({ what, atomic }) => what === 'server-time' && atomic === state.group?.id,
-    );
-    if (!comparesTime || value.is !== 'constant') return state;
+    if (value.is !== 'constant') return state;
     const reply = identity(value);
     return this.#interpreter.note(state, script, script.fn.line, { what: 'script-reply', key: '', reply });
   }

@@ -109,7 +109,7 @@ export type Event =
       /** Both branches have the same one. */
       readonly comparison: symbol;
     })
-  /** A script that has compared the server's clock ends with this constant. */
+  /** A script that reads the server's clock ends with this constant. */
   | (Common & { readonly what: 'script-reply'; readonly reply: string })
   /** A branch on the key's TTL. */
   | (Common & {
