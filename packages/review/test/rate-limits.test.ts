@@ -232,3 +232,23 @@ test('a field of a hash expires with HEXPIRE', async () => {
 }`;
   expect(await review(text)).toEqual(['timeout yes']);
 });
+
+test('a set of holders with a limit of its own is no rate limit if another function leaves it', async () => {
+  const text = `const TAKE = \`local now = redis.call('TIME')[1]
+  redis.call('DECRBY', KEYS[1], redis.call('ZREMRANGEBYSCORE', KEYS[2], 0, now))
+  if redis.call('ZCARD', KEYS[2]) >= 10 then return 0 end
+  if tonumber(redis.call('GET', KEYS[1]) or 0) >= 50 then return 0 end
+  redis.call('INCR', KEYS[1])
+  redis.call('ZADD', KEYS[2], now + 60, ARGV[1])
+  return 1\`;
+export const acquirePermit = (id) => redis.eval(TAKE, 2, 'permits', 'holders', id);
+export const releasePermit = async (id) => (await redis.zrem('holders', id)) && redis.decr('permits');`;
+  expect(await review(text)).toEqual(['timeout yes']);
+});
+
+test('a sorted set that its holders leave is a semaphore, also beside a counter', async () => {
+  const branch = `if (mode === 'set') { ${slidingWindow('key')}
+    try { return await store(user); } finally { await redis.zrem(key, user); }
+  }`;
+  expect(await review(upload(branch))).toEqual(expect.arrayContaining(['client-clock', 'semaphore-leak']));
+});

@@ -3,6 +3,7 @@
 import { type Event, isOneOf } from '../analysis/values/event.ts';
 import { contains } from '../analysis/values/value.ts';
 import { onKeyOf, type Site } from './classify-permits.ts';
+import { sameKey } from './hold.ts';
 import { locationId, locationOf } from './location.ts';
 import { type Change, isChange, isLimitOn, type Use } from './permit-use.ts';
 import { isClientClock } from './timeout.ts';
@@ -21,8 +22,10 @@ export function relatedTo(site: Site): Event[] {
   return contextOf(site).filter((event) => onKey(event) || locationOf(event).scope.fn === fn);
 }
 
-/** @param cleanups those of the whole project */
-export function prunesOf(site: Site, cleanups: readonly Event[]): Event[] {
+export const leavesSortedSet = (event: Event): boolean => event.what === 'leave' && event.how === 'zrem';
+
+/** Takes the cleanups and the ZREMs of the whole project. */
+export function prunesOf(site: Site, cleanups: readonly Event[], leaves: readonly Event[]): Event[] {
   const [onKey, [{ change }]] = [onKeyOf(site), site];
   // A deadline by the server's clock has the key that it frees.
   const local = relatedTo(site).filter(
@@ -32,7 +35,7 @@ export function prunesOf(site: Site, cleanups: readonly Event[]): Event[] {
   const paths = pathsOf(site);
   return local.filter((cleanup) => {
     const own = paths.filter((path) => path.includes(cleanup));
-    if (prunesWindow(cleanup, own.flat())) return false;
+    if (prunesWindow(cleanup, own.flat(), leaves)) return false;
     if (own.some((path) => takesPermit(path, change))) return true;
     // In another branch, it has to reset the counter.
     return own.some((path) => {
@@ -46,12 +49,11 @@ const takesPermit = (path: readonly Event[], change: Change): boolean =>
   path.some((event) => isCount(event) && locationId(event) === locationId(change));
 
 /** The sorted set is a rate limit's window: it has a limit of its own, and nobody leaves it. */
-function prunesWindow({ key, ofScores }: Event, events: readonly Event[]): boolean {
-  const onSet = events.filter((event) => event.key === key);
+function prunesWindow({ key, ofScores }: Event, events: readonly Event[], leaves: readonly Event[]): boolean {
   return (
     ofScores === true &&
-    onSet.some((event) => isLimitOn(event, key) && !event.withZero) &&
-    !onSet.some((event) => event.what === 'leave' && event.how === 'zrem')
+    events.some((event) => isLimitOn(event, key) && !event.withZero) &&
+    !leaves.some((event) => sameKey(event.key, key))
   );
 }
 
@@ -66,12 +68,12 @@ function keepsTimes(event: Event): boolean {
 }
 
 /** It adds to a sorted set that nobody leaves, in a key that another branch uses as a counter. */
-export function isRateLimit(use: Use, changes: readonly Change[]): boolean {
+export function isRateLimit(use: Use, leaves: readonly Event[]): boolean {
   const { change, context } = use;
   return (
     change.how === 'scores' &&
     context.some((event) => event.key === change.key && isCount(event)) &&
-    !changes.filter(onKeyOf([use])).some(({ how }) => how === 'zrem')
+    !leaves.some(onKeyOf([use]))
   );
 }
 

@@ -11,7 +11,7 @@ import { framesOf, locationId, locationOf } from './location.ts';
 import type { Attempts } from './lock.ts';
 import { attemptsOf, type Entry, type Outage } from './permit-attempts.ts';
 import { isChange, isLimitOn, isPush, type Use, undoes, usesOf } from './permit-use.ts';
-import { hasExpiry, isCleanup, isRateLimit, prunesOf, relatedTo } from './prunes.ts';
+import { hasExpiry, isCleanup, isRateLimit, leavesSortedSet, prunesOf, relatedTo } from './prunes.ts';
 
 export interface Semaphore extends Attempts {
   readonly uses: readonly Use[];
@@ -37,8 +37,9 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
     ([{ change }]) => change,
   );
   const cleanups = [...new Set(paths.flatMap(({ events }) => events.filter(isCleanup)))];
+  const leaves = [...new Set(paths.flatMap(({ events }) => events.filter(leavesSortedSet)))];
   const sites = groupBy(
-    uses.filter((use) => mayAcquire(use.change) && !isRateLimit(use, changes)),
+    uses.filter((use) => mayAcquire(use.change) && !isRateLimit(use, leaves)),
     ({ change }) => locationId(change),
   );
   return sites.flatMap((all): Semaphore[] => {
@@ -58,7 +59,7 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
         : undefined;
     if (sure === undefined) return [];
 
-    const prunes = prunesOf(site, cleanups);
+    const prunes = prunesOf(site, cleanups, leaves);
     const entries = groupBy(site, ({ siblings }) => siblings).map(
       ([use]): Entry => ({ paths: use.siblings, event: use.change }),
     );
