@@ -252,3 +252,18 @@ test('a sorted set that its holders leave is a semaphore, also beside a counter'
   }`;
   expect(await review(upload(branch))).toEqual(expect.arrayContaining(['client-clock', 'semaphore-leak']));
 });
+
+test('a refused caller may reset a stale counter that is a field of a hash', async () => {
+  const text = `export async function acquireSlot() {
+  if ((await redis.hget('slots', 'taken')) >= 4) {
+    if (Date.now() - (await redis.hget('slots', 'touched')) > 60000) await redis.hset('slots', 'taken', 0);
+    return false;
+  }
+  await redis.hincrby('slots', 'taken', 1);
+  return true;
+}
+export const releaseSlot = () => redis.hincrby('slots', 'taken', -1);`;
+  const found = await review(text);
+  expect(found).toContain('client-clock');
+  expect(found).not.toContain('semaphore-leak');
+});

@@ -57,7 +57,7 @@ function prunesWindow({ key, ofScores }: Event, events: readonly Event[], leaves
   );
 }
 
-const resets = (event: Event): boolean => isOneOf(event.what, 'delete', 'write', 'swap') || isCount(event);
+const resets = (event: Event): boolean => isOneOf(event.what, 'delete', 'write', 'swap') || isChange(event);
 
 const isCount = (event: Event): event is Change => isChange(event) && event.how === 'counter';
 
