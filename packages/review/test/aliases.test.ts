@@ -80,3 +80,11 @@ exports.tick = async () => {
   const { findings } = await scanFiles({ 'a.js': text });
   expect(findings).toMatchObject([{ fault: 'no-expiry', line: 5 }]);
 });
+
+test("an alias does not rename the client's own method", async () => {
+  const text = `exports.raise = () => redis.set('crawler:running', 1);
+exports.lower = () => redis.del('crawler:running');
+exports.peek = () => redis.get('crawler:running');
+const set = promisify(sessions.hset).bind(sessions);`;
+  expect(await endless(text)).toEqual([1]);
+});

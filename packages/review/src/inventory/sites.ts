@@ -9,7 +9,7 @@ import { pattern } from '../analysis/values/value.ts';
 import { push } from '../multimap.ts';
 import { hasLiteral } from '../rules/hold.ts';
 import type { Call, Code, Fn, Unit } from '../syntax/code.ts';
-import { RAW, verbOfCall } from '../syntax/verbs.ts';
+import { RAW, verbOf, verbOfCall } from '../syntax/verbs.ts';
 import { bareCalls, namesIn, parts, walk } from '../syntax/walk.ts';
 import { REMOVE, words } from '../vocabulary.ts';
 import { keyText, type Resolve } from './keys.ts';
@@ -193,7 +193,8 @@ function sitesIn(fn: Fn, symbols: SymbolTable, compared: Set<string>, uses: Map<
   const calls = nodes.filter((code) => code.is === 'call');
   for (const call of [...calls, ...bareCalls(fn)])
     push(uses, call.name, { fn, line: call.line, reply: replyOf(call) });
-  const nameOf = ({ name }: Call): string => symbols.alias(name, unit) ?? name;
+  // `redis.set` is a SET, even if the file also has `set = promisify(client.hset)`.
+  const nameOf = ({ name }: Call): string => (verbOf(name) ? name : (symbols.alias(name, unit) ?? name));
   const siblings: Site[] = [];
   for (const call of calls) {
     if (limited.has(call)) compared.add(call.name);
