@@ -36,13 +36,27 @@ test.for([
 
 test.for([
   ['after the work', job('await crawl();\nawait lower();')],
-  [
-    'by a worker',
-    `${job('await enqueue();')} async function handle() { try { await crawl(); } finally { await lower(); } }`,
-  ],
-  ['when the work is complete', `${job('await enqueue();')} export const onComplete = () => lower();`],
+  ['in a callback', job('await crawl();\nsetImmediate(() => lower());')],
 ])('a flag that is set back %s is listed', async ([, callers]) => {
   expect(await endless(helpers('crawler') + callers)).toEqual([1]);
+});
+
+test.for([
+  ['a worker', 'async function handle() { try { await crawl(); } finally { await lower(); } }'],
+  ['a completion handler', 'export const onComplete = () => lower();'],
+])('a flag that %s sets back is listed if it is named like work in progress', async ([, ender]) => {
+  const callers = job('await enqueue();') + ender;
+  expect(await endless(helpers('crawler:running') + callers)).toEqual([1]);
+  expect(await endless(helpers('index:dirty') + callers)).toEqual([]);
+});
+
+test.for([
+  ['throws', "if (await peek()) throw new Error('busy');"],
+  ['exits', 'if (await peek()) process.exit(0);'],
+  ['waits', 'while (await peek()) await sleep(100);'],
+  ['comes later', 'const isUp = await peek();\nif (isUp) return;'],
+])('a flag is listed if its check %s', async ([, check = '']) => {
+  expect(await endless(helpers('crawler') + job().replace('if (await peek()) return;', check))).toEqual([1]);
 });
 
 test('a field of a hash that is set back is listed', async () => {
@@ -178,6 +192,20 @@ test.for([
     'a toggle',
     `${helpers('sale')} async function flip() { if (!(await peek())) { await raise(); await notify(); } else await lower(); }`,
   ],
+  ['a marker that a failure sets back', helpers('welcomed') + job('if (!(await greet()))\nawait lower();')],
+  [
+    'a marker that an error sets back',
+    helpers('welcomed') + job('try { await greet(); } catch {\nawait lower(); }'),
+  ],
+  [
+    'a circuit breaker',
+    helpers('tripped') +
+      job('await lower();').replace(
+        'await raise();',
+        'try { await call(); } catch (error) {\nawait raise();\nawait page();\nthrow error; }',
+      ),
+  ],
+  ['a state whose check skips nothing', helpers('online') + job().replace('return;', 'await announce();')],
   ['a flag that is never read', helpers('crawler:running').replace("get('crawler", "get('indexer")],
   ['a flag with an expiry', helpers('crawler:running').replace(', 1)', ", 1, 'EX', 60)") + job()],
 ])('%s is not listed', async ([, text = '']) => {

@@ -4,7 +4,7 @@
  */
 
 import type { Code } from '../syntax/code.ts';
-import { namesIn, walk } from '../syntax/walk.ts';
+import { namesIn, parts, walk } from '../syntax/walk.ts';
 import { IN_PROGRESS, OFF, words } from '../vocabulary.ts';
 import { followsWork, runsOnExit } from './flag-ends.ts';
 import { constantOf, isStamp, type Write } from './flag-values.ts';
@@ -17,8 +17,7 @@ const SETTING =
   /\b((en|dis)able|(de)?activate|toggle|switch|turn|stop|pause|resume|allow|auto|settings?|config|pref|feature|option)(d|ed|s|erences?)?\b/;
 /** A `running_total` is set back to 0 too. */
 const QUANTITY = /\b(total|sum|count|balance|average|avg)\b/;
-/** Unlike `stop` and `end`, these do not also switch a setting off. */
-const COMPLETES = /\b(finish|complete|done|release)/;
+const LEAVES = /^(exit|die|abort|raise|fail|fatal|panic)/i;
 
 /** The call that chooses a stored value: the write itself, or a caller of its setter. */
 interface Choice {
@@ -48,18 +47,14 @@ export function isSetBack(
   const checks = reads.flatMap(withCallers).filter(({ reply }) => reply === 'tested');
   const guarded = raises
     .flatMap(({ site }) => withCallers(site))
-    .filter(({ fn, line }) => checks.some((one) => one.fn === fn && one.line <= line));
+    .filter((raise) => checks.some((check) => guards(check, raise)));
   const ends = resets.flatMap(({ site }) => withCallers(site));
-  const worksUntil = (raise: Use, line: number): boolean =>
-    followsWork({ ...raise, line }, sites.onKey(write), sites, raise.line);
-  const endsWork = (reset: Use): boolean =>
-    runsOnExit(reset) ||
-    (COMPLETES.test(words(reset.fn.name)) &&
-      guarded.some((raise) => worksUntil(raise, Number.POSITIVE_INFINITY))) ||
-    guarded.some((raise) => leadsTo(raise, reset) && worksUntil(raise, reset.line));
-  if (guarded.length > 0 && ends.some(endsWork)) return true;
+  const enclosesWork = (raise: Use, reset: Use): boolean =>
+    leadsTo(raise, reset) && (runsOnExit(reset) || followsWork(reset, sites.onKey(write), sites, raise.line));
+  if (guarded.some((raise) => ends.some((reset) => enclosesWork(raise, reset)))) return true;
 
-  // The callers of its helpers are often in files that are not parsed. Then the names have to be enough.
+  // Another function may end the work, and the callers are often in files that are not parsed. A cache's
+  // `dirty` flag is used in the same way, so then the names have to show work in progress.
   const hasUnknownCallers = raises.every(
     ({ site: { fn } }) => fn.name !== '' && sites.usesOf(fn).length === 0,
   );
@@ -91,20 +86,42 @@ function choicesOf(write: Write, sites: Sites): Choice[] {
   }));
 }
 
-/** Whether every branch that raises the flag also has the reset, which is not so in a toggle. */
-function leadsTo(raise: Use, reset: Use): boolean {
-  const has = (branch: Code | undefined, { line }: Use): boolean => {
-    let found = false;
-    if (branch)
-      walk(branch, (code) => {
-        found ||= code.line === line;
-      });
-    return found;
-  };
-  let isApart = raise.fn !== reset.fn;
+function has(branch: Code | undefined, use: Use): boolean {
+  return branch !== undefined && (branch.line === use.line || parts(branch).some((one) => has(one, use)));
+}
+
+/** Whether the check can keep the code from raising the flag, or make it wait. */
+function guards(check: Use, raise: Use): boolean {
+  if (check.fn !== raise.fn) return false;
+  const decides = (branch: Code | undefined): boolean => has(branch, raise) || leaves(branch);
+  let found = false;
   walk(raise.fn.body, (code) => {
-    if (code.is === 'if')
-      isApart ||= [code.then, code.else].some((one) => has(one, raise) && !has(one, reset));
+    if (code.line > raise.line) return;
+    if (code.is === 'loop') found ||= has(code.test, check);
+    if (code.is === 'if' && (code.line >= check.line || has(code.test, check)))
+      found ||= decides(code.then) || decides(code.else);
+  });
+  return found;
+}
+
+function leaves(code: Code | undefined): boolean {
+  if (code?.is === 'block') return leaves(code.items.at(-1));
+  if (code?.is === 'call' || code?.is === 'name') return LEAVES.test(code.name);
+  return code !== undefined && ['return', 'throw', 'break', 'continue'].includes(code.is);
+}
+
+/** Whether they are in the same branch, unlike in a toggle, a circuit breaker or a rollback. */
+function leadsTo(raise: Use, reset: Use): boolean {
+  if (raise.fn !== reset.fn) return false;
+  let isApart = false;
+  walk(raise.fn.body, (code) => {
+    const branches =
+      code.is === 'if'
+        ? [code.then, code.else]
+        : code.is === 'try'
+          ? code.catches.map(({ body }) => body)
+          : [];
+    isApart ||= branches.some((one) => has(one, raise) !== has(one, reset));
   });
   return !isApart;
 }
