@@ -182,6 +182,8 @@ test.for([
     'a setting by the names of its functions',
     helpers('syncing').replace('raise', 'enable').replace('lower', 'disable'),
   ],
+  ['a feature', helpers('image-processing')],
+  ['a permission', helpers('exporting').replace('peek', 'canExport')],
   ['a delay', helpers('processing:delay', '5000')],
   ['a mode', helpers('processing:mode', "'fast'", "'off'")],
   ['a sum', helpers('running-total', 'sum + 1')],
@@ -210,4 +212,8 @@ test.for([
   ['a flag with an expiry', helpers('crawler:running').replace(', 1)', ", 1, 'EX', 60)") + job()],
 ])('%s is not listed', async ([, text = '']) => {
   expect(await endless(text)).toEqual([]);
+});
+
+test('a flag whose callers are not known is listed if its check names a state', async () => {
+  expect(await endless(helpers('feeds').replace('peek', 'isSyncing'))).toEqual([1]);
 });

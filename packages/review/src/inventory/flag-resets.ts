@@ -59,17 +59,24 @@ export function isSetBack(
     ({ site: { fn } }) => fn.name !== '' && sites.usesOf(fn).length === 0,
   );
   const field = write.verb === 'hset' ? literalOf(write.field) : '';
-  const names = words(literalOf(write.key), field, write.keyName, ...reads.map(({ fn }) => fn.name));
+  const labels = [literalOf(write.key), field, write.keyName, ...reads.map(({ fn }) => fn.name)];
+  const names = words(...labels);
   const writers = [...raises, ...resets].flatMap(({ site }) => withCallers(site)).map(({ fn }) => fn.name);
   return (
     (guarded.length > 0 || ends.some(runsOnExit) || hasUnknownCallers) &&
-    IN_PROGRESS.test(names) &&
+    (guarded.length > 0 ? IN_PROGRESS.test(names) : labels.some(namesState)) &&
     !QUANTITY.test(names) &&
     !SETTING.test(words(names, ...writers)) &&
     raises.every(
       ({ constant }) => constant === undefined || ON.test(constant) || IN_PROGRESS.test(words(constant)),
     )
   );
+}
+
+/** `running` and `isSyncing` are states, whereas `image_processing` may be a feature. */
+function namesState(label: string): boolean {
+  const name = words(label);
+  return IN_PROGRESS.test(name) && /\b(is|running|busy|ongoing|in ?(progress|flight))\b/.test(name);
 }
 
 function choicesOf(write: Write, sites: Sites): Choice[] {
