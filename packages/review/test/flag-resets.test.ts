@@ -209,6 +209,10 @@ test.for([
   ],
   ['a state whose check skips nothing', helpers('online') + job().replace('return;', 'await announce();')],
   ['a flag that is never read', helpers('crawler:running').replace("get('crawler", "get('indexer")],
+  [
+    'a flag whose age is checked',
+    helpers('crawler:running', 'Date.now()').replace('== Date.now()', '> Date.now() - 60000') + job(),
+  ],
   ['a flag with an expiry', helpers('crawler:running').replace(', 1)', ", 1, 'EX', 60)") + job()],
 ])('%s is not listed', async ([, text = '']) => {
   expect(await endless(text)).toEqual([]);

@@ -41,7 +41,10 @@ export function isSetBack(
   const raises = choicesOf(write, sites).filter((one) => !turnsOff(one));
   const resets = writes.flatMap((one) => choicesOf(one, sites)).filter(turnsOff);
   if (raises.length === 0 || resets.length === 0) return false;
-  if (!raises.every(({ constant, value }) => constant !== undefined || isStamp(value))) return false;
+  // A stored time that is compared with a limit is a timeout.
+  const mayBeStamp = !reads.some(({ limited }) => limited);
+  if (!raises.every(({ constant, value }) => constant !== undefined || (mayBeStamp && isStamp(value))))
+    return false;
 
   const withCallers = (site: Site): Use[] => [site, ...sites.usesOf(site.fn)];
   const checks = reads.flatMap(withCallers).filter(({ reply }) => reply === 'tested');
