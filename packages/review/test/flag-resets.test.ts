@@ -221,3 +221,9 @@ test.for([
 test('a flag whose callers are not known is listed if its check names a state', async () => {
   expect(await endless(helpers('feeds').replace('peek', 'isSyncing'))).toEqual([1]);
 });
+
+test('400 modules with the same helpers and the same key are reviewed within the time limit', async () => {
+  const text = helpers('sale') + job('') + switchOff('close');
+  const files = Object.fromEntries(Array.from({ length: 400 }, (_, at) => [`m${at}.js`, text]));
+  expect(await endless(files)).toEqual([]);
+});

@@ -3,6 +3,7 @@
  * more evidence than a flag that is deleted.
  */
 
+import { groupBy } from '../multimap.ts';
 import type { Code } from '../syntax/code.ts';
 import { namesIn, parts, walk } from '../syntax/walk.ts';
 import { IN_PROGRESS, OFF, words } from '../vocabulary.ts';
@@ -46,15 +47,18 @@ export function isSetBack(
   if (!raises.every(({ constant, value }) => constant !== undefined || (mayBeStamp && isStamp(value))))
     return false;
 
-  const withCallers = (site: Site): Use[] => [site, ...sites.usesOf(site.fn)];
-  const checks = reads.flatMap(withCallers).filter(({ reply }) => reply === 'tested');
-  const guarded = raises
-    .flatMap(({ site }) => withCallers(site))
-    .filter((raise) => checks.some((check) => guards(check, raise)));
-  const ends = resets.flatMap(({ site }) => withCallers(site));
+  const withCallers = (own: readonly Site[]): Use[] => [
+    ...own,
+    ...groupBy(own, ({ fn }) => fn.name).flatMap(([{ fn }]) => sites.usesOf(fn)),
+  ];
+  const checksIn = byFunction(withCallers(reads).filter(({ reply }) => reply === 'tested'));
+  const starts = withCallers(raises.map(({ site }) => site));
+  const guarded = starts.filter((raise) => checksIn(raise).some((check) => guards(check, raise)));
+  const ends = withCallers(resets.map(({ site }) => site));
+  const endsIn = byFunction(ends);
   const enclosesWork = (raise: Use, reset: Use): boolean =>
     leadsTo(raise, reset) && (runsOnExit(reset) || followsWork(reset, sites.onKey(write), sites, raise.line));
-  if (guarded.some((raise) => ends.some((reset) => enclosesWork(raise, reset)))) return true;
+  if (guarded.some((raise) => endsIn(raise).some((reset) => enclosesWork(raise, reset)))) return true;
 
   // Another function may end the work, and the callers are often in files that are not parsed. A cache's
   // `dirty` flag is used in the same way, so then the names have to show work in progress.
@@ -64,16 +68,23 @@ export function isSetBack(
   const field = write.verb === 'hset' ? literalOf(write.field) : '';
   const labels = [literalOf(write.key), field, write.keyName, ...reads.map(({ fn }) => fn.name)];
   const names = words(...labels);
-  const writers = [...raises, ...resets].flatMap(({ site }) => withCallers(site)).map(({ fn }) => fn.name);
+  const writers = new Set([...starts, ...ends].map(({ fn }) => fn.name));
   return (
-    (guarded.length > 0 || ends.some(runsOnExit) || hasUnknownCallers) &&
-    (guarded.length > 0 ? IN_PROGRESS.test(names) : labels.some(namesState)) &&
+    (guarded.length > 0
+      ? IN_PROGRESS.test(names)
+      : labels.some(namesState) && (hasUnknownCallers || ends.some(runsOnExit))) &&
     !QUANTITY.test(names) &&
     !SETTING.test(words(names, ...writers)) &&
     raises.every(
       ({ constant }) => constant === undefined || ON.test(constant) || IN_PROGRESS.test(words(constant)),
     )
   );
+}
+
+/** Returns a lookup of the calls that are in the same function as another call. */
+function byFunction(uses: readonly Use[]): (other: Use) => readonly Use[] {
+  const groups = new Map(groupBy(uses, ({ fn }) => fn).map((own) => [own[0].fn, own]));
+  return ({ fn }) => groups.get(fn) ?? [];
 }
 
 /** `running` and `isSyncing` are states, whereas `image_processing` may be a feature. */
@@ -84,7 +95,7 @@ function namesState(label: string): boolean {
 
 function choicesOf(write: Write, sites: Sites): Choice[] {
   const position = write.fn.parameters.findIndex(({ name }) => namesIn(write.value).includes(name));
-  const passed = sites.callersOf(write.fn).flatMap((site) => {
+  const passed = (position < 0 ? [] : sites.callersOf(write.fn)).flatMap((site) => {
     const value = site.call.args[position]?.value;
     return value ? { site, value } : [];
   });
@@ -102,7 +113,6 @@ function has(branch: Code | undefined, use: Use): boolean {
 
 /** Whether the check can keep the code from raising the flag, or make it wait. */
 function guards(check: Use, raise: Use): boolean {
-  if (check.fn !== raise.fn) return false;
   const decides = (branch: Code | undefined): boolean => has(branch, raise) || leaves(branch);
   let found = false;
   walk(raise.fn.body, (code) => {
@@ -122,7 +132,6 @@ function leaves(code: Code | undefined): boolean {
 
 /** Whether they are in the same branch, unlike in a toggle, a circuit breaker or a rollback. */
 function leadsTo(raise: Use, reset: Use): boolean {
-  if (raise.fn !== reset.fn) return false;
   let isApart = false;
   walk(raise.fn.body, (code) => {
     const branches =
