@@ -162,14 +162,6 @@ test.for([
   ['refuses a late request', `if now > tonumber(ARGV[2]) then return 0 end ${NEVER_TAKES_OVER}`],
   ['refuses an early request', `if now < tonumber(ARGV[2]) then return 0 end ${NEVER_TAKES_OVER}`],
   [
-    'pauses between holders',
-    `if redis.call('HGET', KEYS[1], 'owner') then return 0 end if now < ${UNTIL} then return 0 end ${STORE}`,
-  ],
-  [
-    'pauses between holders, with HEXISTS',
-    `if redis.call('HEXISTS', KEYS[1], 'owner') == 1 or now < ${UNTIL} then return 0 end ${STORE}`,
-  ],
-  [
     'lets a forced call take over',
     `if ${HELD} and not (ARGV[2] == 'force' and ${UNTIL} < now) then return 0 end ${STORE}`,
   ],
@@ -283,4 +275,13 @@ test('a pause between holders is no timeout of a lock that has a state', async (
 test('a holder that is let in before the deadline is checked is not refused', async () => {
   const take = `${SECONDS} if ${OWNS} then return 1 end if (${UNTIL} or 0) > now then return 0 end ${STORE}`;
   expect(await review(take)).toEqual([expect.stringMatching(/^judged yes/)]);
+});
+
+test.for([
+  ['refuses its own holder', OWNS],
+  ['pauses between holders', "redis.call('HGET', KEYS[1], 'owner')"],
+  ['pauses between holders, with HEXISTS,', "redis.call('HEXISTS', KEYS[1], 'owner') == 1"],
+])('a script that %s and also waits for a stored time is a possible lock', async ([, check]) => {
+  const take = `${SECONDS} if ${check} or (${UNTIL} or 0) > now then return 0 end ${STORE}`;
+  expect(await review(take)).toEqual(['not-understood no']);
 });

@@ -1,7 +1,7 @@
 /** Rewrites acquires without NX (GET or EXISTS and then SET, or GETSET) as acquire events. */
 
 import type { Path } from '../analysis/interpreter/interpreter.ts';
-import type { Acquire, Event } from '../analysis/values/event.ts';
+import { type Acquire, type Event, isOneOf } from '../analysis/values/event.ts';
 import { identity, pattern } from '../analysis/values/value.ts';
 import { BUSY, LOCK, LOCKOUT, OFF, RELEASE, RENEW, words } from '../vocabulary.ts';
 import { locationOf } from './location.ts';
@@ -107,8 +107,9 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
     event.what === 'swap' ||
     (event.what === 'enter' && event.how === 'counter' && event.unit.language !== 'lua');
   const check = (swaps ? after : before).find((one) => impliesFree(one) || impliesHeld(one));
-  if (check === undefined || !impliesFree(check) || before.some(({ what }) => what === 'limit'))
-    return undefined;
+  // The write also depends on a limit, or on a time that is not known to be a deadline.
+  const isOrdered = before.some(({ what }) => isOneOf(what, 'limit', 'server-time'));
+  if (check === undefined || !impliesFree(check) || isOrdered) return undefined;
   const location = locationOf(event);
   const keyWords = words(event.key.replace(SYMBOLIC_PART, ' '), location.keyName);
   const write: CheckedWrite = { event, swaps, after, name: words(location.function), keyWords };
