@@ -110,6 +110,10 @@ describe.each([
       `if ${HELD} and ${UNTIL} > now and not (${OWNS}) then return 0 end ${STORE}`,
     ],
     [
+      'a check for a missing deadline',
+      `if ${HELD} then local ends = ${UNTIL} if not ends or ends > now then return 0 end end ${STORE}`,
+    ],
+    [
       'HSETNX',
       `if redis.call('HSETNX', KEYS[1], 'owner', ARGV[1]) == 0 and now < ${UNTIL} then return 0 end ${STORE}`,
     ],
@@ -158,12 +162,8 @@ test.for([
   ['refuses a late request', `if now > tonumber(ARGV[2]) then return 0 end ${NEVER_TAKES_OVER}`],
   ['refuses an early request', `if now < tonumber(ARGV[2]) then return 0 end ${NEVER_TAKES_OVER}`],
   [
-    'pauses between holders',
-    `if redis.call('HGET', KEYS[1], 'owner') then return 0 end if now < ${UNTIL} then return 0 end ${STORE}`,
-  ],
-  [
-    'pauses between holders, with HEXISTS',
-    `if redis.call('HEXISTS', KEYS[1], 'owner') == 1 or now < ${UNTIL} then return 0 end ${STORE}`,
+    'lets a forced call take over',
+    `if ${HELD} and not (ARGV[2] == 'force' and ${UNTIL} < now) then return 0 end ${STORE}`,
   ],
   [
     'lets only the holder renew',
@@ -214,7 +214,7 @@ test('a rate limit that waits for a stored time is not judged as a lock', async 
     'a.js': `export const acquire = (host) => redis.eval("${script}", 1, 'crawl:' + host);`,
   });
   expect(findings).toEqual([]);
-  expect(inventory).toMatchObject([{ status: 'not-understood', timeout: 'unknown' }]);
+  expect(inventory).toMatchObject([{ status: 'not-understood' }]);
 });
 
 test('a lock with a deadline can change hands, so its release has to check the owner', async () => {
@@ -227,4 +227,61 @@ test("the same script with the caller's time depends on the client's clock", asy
   const text = CALLERS.js(`"local now = ARGV[2] ${TAKES_OVER}"`, `"${RELEASE}"`);
   const { findings } = await scanFiles({ 'a.js': text.replace('token)))', 'token, Date.now())))') });
   expect(findings.map(({ fault }) => fault)).toEqual(['client-clock']);
+});
+
+test.for([
+  ['logs an overdue holder', whenOverdue("redis.log(redis.LOG_NOTICE, 'overdue')")],
+  ['refuses a late request', `if now > tonumber(ARGV[2]) then return 0 end ${NEVER_TAKES_OVER}`],
+])('a script without a caller that only %s has no timeout', async ([, script]) => {
+  const { inventory } = await scanFiles({ 'take.lua': `${SECONDS}\n${script}` });
+  expect(inventory).toMatchObject([{ status: 'not-understood', timeout: 'no' }]);
+});
+
+test.for([
+  ['heartbeat', ['no-expiry']],
+  ['finish', ['no-expiry']],
+  ['reap', []],
+] as const)('an overdue lock that only `%s` deletes has the faults %j', async ([name, faults]) => {
+  const check = `${SECONDS} if now > ${UNTIL} then redis.call('DEL', KEYS[1]) return 0 end return 1`;
+  const { findings } = await scanFiles({
+    'a.js': `${CALLERS.js(`"${SECONDS} ${NEVER_TAKES_OVER}"`, `"${RELEASE}"`)}
+export const ${name} = () => redis.eval("${check}", 1, 'lock:compact');`,
+  });
+  expect(findings.map(({ fault }) => fault)).toEqual(faults);
+});
+
+test('a release that waits for a minimum time still has to check the owner', async () => {
+  const take = "if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', 30000) then return 1 end return 0";
+  const release = `${SECONDS} if now > tonumber(ARGV[2]) then redis.call('DEL', KEYS[1]) end`;
+  expect(await review(take, release)).toEqual(['judged yes blind-delete']);
+});
+
+test('a counter leaks although its hash also has the time of the next call', async () => {
+  const take = `${SECONDS} if now < ${UNTIL} then return 0 end redis.call('HSET', KEYS[1], 'until', now + 1)
+    if tonumber(redis.call('HGET', KEYS[1], 'active')) >= 3 then return 0 end
+    redis.call('HINCRBY', KEYS[1], 'active', 1) return 1`;
+  expect(await review(take, "redis.call('HINCRBY', KEYS[1], 'active', -1)")).toEqual([
+    'judged no semaphore-leak',
+  ]);
+});
+
+test('a pause between holders is no timeout of a lock that has a state', async () => {
+  const take = `${SECONDS} if redis.call('HGET', KEYS[1], 'state') == 'busy' then return 0 end
+    if (${UNTIL} or 0) > now then return 0 end redis.call('HSET', KEYS[1], 'state', 'busy') return 1`;
+  const release = `${SECONDS} redis.call('HSET', KEYS[1], 'state', 'idle', 'until', now + 5)`;
+  expect((await review(take, release)).join()).not.toContain('yes');
+});
+
+test('a holder that is let in before the deadline is checked is not refused', async () => {
+  const take = `${SECONDS} if ${OWNS} then return 1 end if (${UNTIL} or 0) > now then return 0 end ${STORE}`;
+  expect(await review(take)).toEqual([expect.stringMatching(/^judged yes/)]);
+});
+
+test.for([
+  ['refuses its own holder', OWNS],
+  ['pauses between holders', "redis.call('HGET', KEYS[1], 'owner')"],
+  ['pauses between holders, with HEXISTS,', "redis.call('HEXISTS', KEYS[1], 'owner') == 1"],
+])('a script that %s and also waits for a stored time is a possible lock', async ([, check]) => {
+  const take = `${SECONDS} if ${check} or (${UNTIL} or 0) > now then return 0 end ${STORE}`;
+  expect(await review(take)).toEqual(['not-understood no']);
 });

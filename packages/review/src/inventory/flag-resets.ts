@@ -3,8 +3,9 @@
  * more evidence than a flag that is deleted.
  */
 
+import { groupBy } from '../multimap.ts';
 import type { Code } from '../syntax/code.ts';
-import { namesIn, walk } from '../syntax/walk.ts';
+import { namesIn, parts, walk } from '../syntax/walk.ts';
 import { IN_PROGRESS, OFF, words } from '../vocabulary.ts';
 import { followsWork, runsOnExit } from './flag-ends.ts';
 import { constantOf, isStamp, type Write } from './flag-values.ts';
@@ -17,8 +18,7 @@ const SETTING =
   /\b((en|dis)able|(de)?activate|toggle|switch|turn|stop|pause|resume|allow|auto|settings?|config|pref|feature|option)(d|ed|s|erences?)?\b/;
 /** A `running_total` is set back to 0 too. */
 const QUANTITY = /\b(total|sum|count|balance|average|avg)\b/;
-/** Unlike `stop` and `end`, these do not also switch a setting off. */
-const COMPLETES = /\b(finish|complete|done|release)/;
+const LEAVES = /^(exit|die|abort|raise|fail|fatal|panic)/i;
 
 /** The call that chooses a stored value: the write itself, or a caller of its setter. */
 interface Choice {
@@ -42,33 +42,37 @@ export function isSetBack(
   const raises = choicesOf(write, sites).filter((one) => !turnsOff(one));
   const resets = writes.flatMap((one) => choicesOf(one, sites)).filter(turnsOff);
   if (raises.length === 0 || resets.length === 0) return false;
-  if (!raises.every(({ constant, value }) => constant !== undefined || isStamp(value))) return false;
+  // A stored time that is compared with a limit is a timeout.
+  const mayBeStamp = !reads.some(({ limited }) => limited);
+  if (!raises.every(({ constant, value }) => constant !== undefined || (mayBeStamp && isStamp(value))))
+    return false;
 
-  const withCallers = (site: Site): Use[] => [site, ...sites.usesOf(site.fn)];
-  const checks = reads.flatMap(withCallers).filter(({ reply }) => reply === 'tested');
-  const guarded = raises
-    .flatMap(({ site }) => withCallers(site))
-    .filter(({ fn, line }) => checks.some((one) => one.fn === fn && one.line <= line));
-  const ends = resets.flatMap(({ site }) => withCallers(site));
-  const worksUntil = (raise: Use, line: number): boolean =>
-    followsWork({ ...raise, line }, sites.onKey(write), sites, raise.line);
-  const endsWork = (reset: Use): boolean =>
-    runsOnExit(reset) ||
-    (COMPLETES.test(words(reset.fn.name)) &&
-      guarded.some((raise) => worksUntil(raise, Number.POSITIVE_INFINITY))) ||
-    guarded.some((raise) => leadsTo(raise, reset) && worksUntil(raise, reset.line));
-  if (guarded.length > 0 && ends.some(endsWork)) return true;
+  const withCallers = (own: readonly Site[]): Use[] => [
+    ...own,
+    ...groupBy(own, ({ fn }) => fn.name).flatMap(([{ fn }]) => sites.usesOf(fn)),
+  ];
+  const checksIn = byFunction(withCallers(reads).filter(({ reply }) => reply === 'tested'));
+  const starts = withCallers(raises.map(({ site }) => site));
+  const guarded = starts.filter((raise) => checksIn(raise).some((check) => guards(check, raise)));
+  const ends = withCallers(resets.map(({ site }) => site));
+  const endsIn = byFunction(ends);
+  const enclosesWork = (raise: Use, reset: Use): boolean =>
+    leadsTo(raise, reset) && (runsOnExit(reset) || followsWork(reset, sites.onKey(write), sites, raise.line));
+  if (guarded.some((raise) => endsIn(raise).some((reset) => enclosesWork(raise, reset)))) return true;
 
-  // The callers of its helpers are often in files that are not parsed. Then the names have to be enough.
+  // Another function may end the work, and the callers are often in files that are not parsed. A cache's
+  // `dirty` flag is used in the same way, so then the names have to show work in progress.
   const hasUnknownCallers = raises.every(
     ({ site: { fn } }) => fn.name !== '' && sites.usesOf(fn).length === 0,
   );
   const field = write.verb === 'hset' ? literalOf(write.field) : '';
-  const names = words(literalOf(write.key), field, write.keyName, ...reads.map(({ fn }) => fn.name));
-  const writers = [...raises, ...resets].flatMap(({ site }) => withCallers(site)).map(({ fn }) => fn.name);
+  const labels = [literalOf(write.key), field, write.keyName, ...reads.map(({ fn }) => fn.name)];
+  const names = words(...labels);
+  const writers = new Set([...starts, ...ends].map(({ fn }) => fn.name));
   return (
-    (guarded.length > 0 || ends.some(runsOnExit) || hasUnknownCallers) &&
-    IN_PROGRESS.test(names) &&
+    (guarded.length > 0
+      ? IN_PROGRESS.test(names)
+      : labels.some(namesState) && (hasUnknownCallers || ends.some(runsOnExit))) &&
     !QUANTITY.test(names) &&
     !SETTING.test(words(names, ...writers)) &&
     raises.every(
@@ -77,9 +81,21 @@ export function isSetBack(
   );
 }
 
+/** Returns a lookup of the calls that are in the same function as another call. */
+function byFunction(uses: readonly Use[]): (other: Use) => readonly Use[] {
+  const groups = new Map(groupBy(uses, ({ fn }) => fn).map((own) => [own[0].fn, own]));
+  return ({ fn }) => groups.get(fn) ?? [];
+}
+
+/** `running` and `isSyncing` are states, whereas `image_processing` may be a feature. */
+function namesState(label: string): boolean {
+  const name = words(label);
+  return IN_PROGRESS.test(name) && /\b(is|running|busy|ongoing|in ?(progress|flight))\b/.test(name);
+}
+
 function choicesOf(write: Write, sites: Sites): Choice[] {
   const position = write.fn.parameters.findIndex(({ name }) => namesIn(write.value).includes(name));
-  const passed = sites.callersOf(write.fn).flatMap((site) => {
+  const passed = (position < 0 ? [] : sites.callersOf(write.fn)).flatMap((site) => {
     const value = site.call.args[position]?.value;
     return value ? { site, value } : [];
   });
@@ -91,20 +107,40 @@ function choicesOf(write: Write, sites: Sites): Choice[] {
   }));
 }
 
-/** Whether every branch that raises the flag also has the reset, which is not so in a toggle. */
-function leadsTo(raise: Use, reset: Use): boolean {
-  const has = (branch: Code | undefined, { line }: Use): boolean => {
-    let found = false;
-    if (branch)
-      walk(branch, (code) => {
-        found ||= code.line === line;
-      });
-    return found;
-  };
-  let isApart = raise.fn !== reset.fn;
+function has(branch: Code | undefined, use: Use): boolean {
+  return branch !== undefined && (branch.line === use.line || parts(branch).some((one) => has(one, use)));
+}
+
+/** Whether the check can keep the code from raising the flag, or make it wait. */
+function guards(check: Use, raise: Use): boolean {
+  const decides = (branch: Code | undefined): boolean => has(branch, raise) || leaves(branch);
+  let found = false;
   walk(raise.fn.body, (code) => {
-    if (code.is === 'if')
-      isApart ||= [code.then, code.else].some((one) => has(one, raise) && !has(one, reset));
+    if (code.line > raise.line) return;
+    if (code.is === 'loop') found ||= has(code.test, check);
+    if (code.is === 'if' && (code.line >= check.line || has(code.test, check)))
+      found ||= decides(code.then) || decides(code.else);
+  });
+  return found;
+}
+
+function leaves(code: Code | undefined): boolean {
+  if (code?.is === 'block') return leaves(code.items.at(-1));
+  if (code?.is === 'call' || code?.is === 'name') return LEAVES.test(code.name);
+  return code !== undefined && ['return', 'throw', 'break', 'continue'].includes(code.is);
+}
+
+/** Whether they are in the same branch, unlike in a toggle, a circuit breaker or a rollback. */
+function leadsTo(raise: Use, reset: Use): boolean {
+  let isApart = false;
+  walk(raise.fn.body, (code) => {
+    const branches =
+      code.is === 'if'
+        ? [code.then, code.else]
+        : code.is === 'try'
+          ? code.catches.map(({ body }) => body)
+          : [];
+    isApart ||= branches.some((one) => has(one, raise) !== has(one, reset));
   });
   return !isApart;
 }

@@ -4,14 +4,14 @@ import type { Path } from '../analysis/interpreter/interpreter.ts';
 import type { Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Timeout } from '../timeout.ts';
-import { ADMISSION, words } from '../vocabulary.ts';
+import { ADMISSION, SWEEP, words } from '../vocabulary.ts';
 import { confidenceIn, mayAcquire, onKeyOf, type Site } from './classify-permits.ts';
 import type { Confidence } from './fault.ts';
 import { framesOf, locationId, locationOf } from './location.ts';
 import type { Attempts } from './lock.ts';
 import { attemptsOf, type Entry, type Outage } from './permit-attempts.ts';
 import { isChange, isLimitOn, isPush, type Use, undoes, usesOf } from './permit-use.ts';
-import { hasExpiry, isCleanup, isRateLimit, prunesOf, relatedTo } from './prunes.ts';
+import { hasExpiry, isCleanup, isRateLimit, leavesSortedSet, prunesOf, relatedTo } from './prunes.ts';
 
 export interface Semaphore extends Attempts {
   readonly uses: readonly Use[];
@@ -37,8 +37,9 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
     ([{ change }]) => change,
   );
   const cleanups = [...new Set(paths.flatMap(({ events }) => events.filter(isCleanup)))];
+  const leaves = [...new Set(paths.flatMap(({ events }) => events.filter(leavesSortedSet)))];
   const sites = groupBy(
-    uses.filter((use) => mayAcquire(use.change) && !isRateLimit(use, changes)),
+    uses.filter((use) => mayAcquire(use.change) && !isRateLimit(use, leaves)),
     ({ change }) => locationId(change),
   );
   return sites.flatMap((all): Semaphore[] => {
@@ -58,7 +59,7 @@ export function semaphoresOf(paths: readonly Path[], inOutage: Outage): Semaphor
         : undefined;
     if (sure === undefined) return [];
 
-    const prunes = prunesOf(site, cleanups);
+    const prunes = prunesOf(site, cleanups, leaves);
     const entries = groupBy(site, ({ siblings }) => siblings).map(
       ([use]): Entry => ({ paths: use.siblings, event: use.change }),
     );
@@ -99,7 +100,7 @@ function asChecker(paths: readonly [Path, ...Path[]]): Entry[] {
 /** A removal that comes before an addition, or is in a function that is named after stale entries. */
 function isSweep({ path, change }: Use): boolean {
   return (
-    /\b(stale|expired|dead|prune|reap|sweep)\b/.test(words(locationOf(change).function)) ||
+    SWEEP.test(words(locationOf(change).function)) ||
     (!change.failed && path.events.some(({ what, key }) => what === 'enter' && key === change.key))
   );
 }
