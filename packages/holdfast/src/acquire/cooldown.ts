@@ -90,8 +90,15 @@ class Cooling extends Wrapper {
     return this.target.onDetach(value, entry && this.longer(entry));
   }
 
-  override renew(value: string, ttlMs: number, limits: CallLimits, shortens?: boolean): Promise<RenewReply> {
-    return this.target.renew(value, this.onServerMs(ttlMs), limits, shortens);
+  override async renew(
+    value: string,
+    ttlMs: number,
+    limits: CallLimits,
+    shortens?: boolean,
+  ): Promise<RenewReply> {
+    const reply = await this.target.renew(value, this.onServerMs(ttlMs), limits, shortens);
+    if (limits.maxTrustedMs !== undefined) limits.maxTrustedMs -= this.cooldownMs;
+    return reply;
   }
 
   /**
