@@ -10,6 +10,8 @@ export interface Claim {
   readonly weight: number;
   /** Increases with every grant of the resource. Omitted if the claim has no token of its own. */
   readonly fencingToken?: number;
+  /** Numbers of slots, which have to be below the capacity. */
+  readonly slots?: readonly number[];
 }
 
 export interface Hold {
@@ -115,7 +117,11 @@ export class Believed {
       if (hold.owner === owner) hold.frozenUntil = this.time.now + hold.remainingMs();
   }
 
-  private check({ of, weight, fencingToken }: Claim, others: readonly Hold[], asked: Asked): void {
+  private check(
+    { of, weight, fencingToken, slots = [] }: Claim,
+    others: readonly Hold[],
+    asked: Asked,
+  ): void {
     const claims = others.flatMap((other) => other.claims).filter((other) => other.of === of);
     const held = claims.reduce((sum, other) => sum + other.weight, weight);
     const capacity = this.capacityOf(of, asked.at);
@@ -123,6 +129,8 @@ export class Believed {
       this.violations.push(
         `${held} of ${capacity} of ${of} held at ${this.time.now}: ${claims.map((one) => one.fencingToken)} and ${fencingToken}`,
       );
+    if (slots.some((slot) => slot >= capacity))
+      this.violations.push(`slots ${slots} of ${of} at ${this.time.now}, with a limit of ${capacity}`);
     if (fencingToken === undefined) return;
     // Exclusive grants are sequential, so their tokens increase regardless of request order.
     const before = (capacity === weight ? this.highest : asked.tokens).get(of) ?? 0;

@@ -12,27 +12,38 @@ export interface Network {
   readonly delayMs?: () => number;
   /** Runs or refuses a command when the server has time for it. By default, commands take no time. */
   readonly serve?: (run: (refusal?: Error) => void, command: Command) => void;
+  /**
+   * For how long the next request is held up on its way, so that later ones overtake it; 0 if it is not. In a
+   * pool, its reply follows. Otherwise its connection breaks, and the next one overtakes it.
+   */
+  readonly holdUpMs?: () => number;
   /** For debugging a single run. */
   readonly log: (text: () => string) => void;
 }
 
-/** Delivers in order in both directions. Data in flight at a disconnect may or may not arrive. */
+/**
+ * Delivers in order in both directions, unless it stands for a pool, where each request in flight has its own
+ * connection. Data in flight at a disconnect may or may not arrive.
+ */
 class Line {
   private epoch = 0;
   private up = 0;
   private down = 0;
   private silentUntil = 0;
+  private repliesFrom = 0;
 
   constructor(
     private readonly network: Network,
     private readonly owner: Owner,
+    private readonly isPool = false,
   ) {}
 
   toServer(run: () => void): void {
     const { time, random } = this.network;
     const { epoch } = this;
-    this.up = Math.max(this.up, time.now + this.delay(), this.silentUntil);
-    time.at(this.up, 'arrival', undefined, () => {
+    const at = Math.max(time.now + this.delay(), this.silentUntil);
+    this.up = Math.max(this.up, at);
+    time.at(this.isPool ? at : this.up, 'arrival', undefined, () => {
       // The last bytes may still have been sent.
       if (epoch === this.epoch || random() < 0.5) run();
     });
@@ -41,8 +52,13 @@ class Line {
   toClient(run: () => void): void {
     const { time } = this.network;
     const { epoch } = this;
-    this.down = Math.max(this.down, time.now + this.delay(), this.silentUntil);
+    const at = Math.max(time.now + this.delay(), this.silentUntil);
+    this.down = Math.max(this.isPool ? 0 : this.down, this.repliesFrom, at);
     time.at(this.down, 'arrival', this.owner, () => epoch === this.epoch && run());
+  }
+
+  delayReplies(ms: number): void {
+    this.repliesFrom = Math.max(this.repliesFrom, this.network.time.now + ms);
   }
 
   silence(ms: number): void {
@@ -54,6 +70,7 @@ class Line {
     const { time } = this.network;
     this.epoch++;
     this.silentUntil = 0;
+    this.repliesFrom = 0;
     this.down = time.now;
     time.at(Math.max(this.up, time.now) + 1 + forMs, 'arrival', this.owner, after);
   }
@@ -91,8 +108,11 @@ export class Connection implements Client {
     private readonly network: Network,
     private readonly owner: Owner,
     private readonly resends: boolean,
+    private readonly isPool = false,
   ) {
-    this.line = new Line(network, owner);
+    this.line = new Line(network, owner, isPool);
+    // That is how an adapter says that its client may change the order of commands.
+    if (isPool) Object.assign(this, { sendPair: undefined });
   }
 
   send(command: Command): Promise<unknown> {
@@ -119,6 +139,10 @@ export class Connection implements Client {
 
   silence(ms: number): void {
     this.line.silence(ms);
+  }
+
+  delayReplies(ms: number): void {
+    this.line.delayReplies(ms);
   }
 
   /** Loses all packets in one direction. TCP delivers nothing after a gap, so it ends with a reconnect. */
@@ -156,6 +180,8 @@ export class Connection implements Client {
       this.drops++;
       this.isUp = true;
       for (const sent of this.unanswered) {
+        // A resent request may have broken the new connection too.
+        if (!this.isUp) return;
         if (this.resends || !lost.includes(sent)) this.write(sent);
         else this.settle(sent, () => sent.reject(new Error('Socket closed unexpectedly')));
       }
@@ -166,22 +192,32 @@ export class Connection implements Client {
     const { name, head = [], keys, tail = [] } = sent.command;
     const { time, serve = (now) => now() } = this.network;
     if (this.dropping === 'commands') return;
+    const heldUpMs = this.network.holdUpMs?.() ?? 0;
+    const { drops } = this;
     const run = (refusal?: Error) => {
       const args = [...head, ...keys, ...tail];
       const answer = refusal ? { error: refusal } : this.answer(name, args);
       this.network.log(
-        () => `${formatCommand(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`,
+        () =>
+          `${heldUpMs > 0 ? `(${heldUpMs.toFixed()} ms late) ` : ''}${formatCommand(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`,
       );
-      if (this.dropping === 'replies') return;
+      if (this.dropping === 'replies' || (heldUpMs > 0 && (drops !== this.drops || !this.isUp))) return;
       this.line.toClient(() =>
         this.settle(sent, () => ('error' in answer ? sent.reject(answer.error) : sent.resolve(answer.reply))),
       );
     };
-    this.line.toServer(() => {
+    const arrive = () => {
       const { refusing } = this;
       if (refusing !== undefined && time.now < refusing.until) run(refusing.error);
       else serve(run, sent.command);
-    });
+    };
+    if (heldUpMs === 0) {
+      this.line.toServer(arrive);
+      return;
+    }
+    // The requests before it on its connection still come first.
+    this.line.toServer(() => time.at(time.now + heldUpMs, 'arrival', undefined, arrive));
+    if (!this.isPool) this.cut();
   }
 
   private answer(name: string, args: string[]): { reply: Reply } | { error: unknown } {

@@ -23,8 +23,12 @@ interface Expiry {
   readonly ttlMs: number;
 }
 
+/** A lease, or what a drop-in says about one. A drop-in does not say which slots its permits have. */
+type Promised = Pick<Lease, 'name' | 'holderId' | 'fencingToken' | 'remainingMs'> &
+  Partial<Pick<SemaphoreLease, 'permits' | 'slots'>>;
+
 interface Watched {
-  readonly lease: Lease | SemaphoreLease;
+  readonly lease: Promised;
   readonly owner: Owner;
   /** True once an operator has force-released the lease. */
   readonly isForced: () => boolean;
@@ -54,6 +58,13 @@ export class ExpiryCheck {
     return () => this.deadlines.delete(watched);
   }
 
+  /** The leases that a majority of the nodes still has. */
+  taken(): string[] {
+    this.afterStep();
+    const ids = new Set(this.expiries.flatMap((node) => [...node.keys()]));
+    return [...ids].filter((id) => this.median(id, 'at') > this.time.now);
+  }
+
   afterStep(): void {
     const { time } = this;
     this.expiries = this.nodes.map((node, i) => this.read(node, this.expiries[i]));
@@ -69,20 +80,25 @@ export class ExpiryCheck {
     }
   }
 
-  private report({ name, fencingToken }: Lease, what: string): void {
+  private report({ name, fencingToken }: Promised, what: string): void {
     this.violations.push(`at ${this.time.now}, ${name} ${fencingToken} ${what}`);
   }
 
   /** The greatest value that a majority of the nodes reaches; 0 if no majority has the lease. */
   private atMajority(lease: Watched['lease'], field: keyof Expiry): number {
     const id = `${lease.name} ${withoutToken(lease.holderId)}`;
-    const ids =
-      this.nodes.length > 1 && 'slots' in lease ? lease.slots.map(({ slot }) => `${id} ${slot}`) : [id];
-    const medians = ids.map((one) => {
-      const values = this.expiries.map((node) => node.get(one)?.[field] ?? 0).sort((a, b) => b - a);
-      return values[Math.floor(values.length / 2)] ?? 0;
-    });
-    return Math.min(...medians);
+    const { permits, slots } = lease;
+    if (this.nodes.length === 1 || permits === undefined) return this.median(id, field);
+    if (slots !== undefined) return Math.min(...slots.map(({ slot }) => this.median(`${id} ${slot}`, field)));
+    const ids = new Set(
+      this.expiries.flatMap((node) => [...node.keys()].filter((one) => one.startsWith(id))),
+    );
+    return [...ids].map((one) => this.median(one, field)).sort((a, b) => b - a)[permits - 1] ?? 0;
+  }
+
+  private median(id: string, field: keyof Expiry): number {
+    const values = this.expiries.map((node) => node.get(id)?.[field] ?? 0).sort((a, b) => b - a);
+    return values[Math.floor(values.length / 2)] ?? 0;
   }
 
   private read({ server, epochMs }: Node, before?: ReadonlyMap<string, Expiry>): Map<string, Expiry> {

@@ -42,7 +42,7 @@ export class QueueCheck {
   }
 
   /** Registers a holder. Returns the function to call at its release. */
-  hold(lease: AnyLease): () => void {
+  hold(lease: AnyLease | { readonly holderId: string }): () => void {
     if (this.servers.length === 1 || !('holderId' in lease)) return () => {};
     const [holderId] = lease.holderId.split(':');
     this.releasedAt.set(holderId, Infinity);

@@ -18,10 +18,14 @@ vi.mock('node:timers', () => ({
   },
 }));
 
+// bluebird would run the continuations of redlock 4 on its own, real scheduler.
+vi.mock('../../src/integrations/redlock4/callback.ts', () => ({ withCallback: (work: unknown) => work }));
+
 const PROCESSES = 3;
 const { HOLDFAST_SEED, HOLDFAST_SEEDS } = process.env;
 const SEEDS = HOLDFAST_SEEDS === undefined ? undefined : Number(HOLDFAST_SEEDS);
 const OUTAGE_SEEDS = 5;
+const OVERTAKING_SEEDS = 5;
 const CONTROL_SEEDS = 30;
 const SHORT_START = 'started on a lease of';
 const LATE_DEADLINE = "later than the server's";
@@ -30,10 +34,26 @@ const EXPIRY = new RegExp(`${SHORT_START}|${LATE_DEADLINE}`);
 
 const libraries: Library[] = [];
 beforeAll(async () => {
+  // `KeepAlive` saves `setImmediate` when it is loaded, and has to get the virtual one too.
+  const real = setImmediate;
+  const current = (...args: Parameters<typeof real>) =>
+    (setImmediate === saved ? real : setImmediate)(...args);
+  const saved = current as typeof real;
+  globalThis.setImmediate = saved;
   for (let i = 0; i < PROCESSES; i++) {
     vi.resetModules();
-    libraries.push(await import('../../src/index.ts'));
+    const { Holdfast } = await import('../../src/index.ts');
+    const dropIns = {
+      redlock5: await import('../../src/integrations/redlock/index.ts'),
+      redlock4: await import('../../src/integrations/redlock4/index.ts'),
+      redisSemaphore: await import('../../src/integrations/redis-semaphore/index.ts'),
+      serversOf: (await import('../../src/integrations/drop-in/servers.ts')).serversOf,
+      Resources: (await import('../../src/integrations/redlock/resources.ts')).Resources,
+      close: (await import('../../src/close.ts')).close,
+    };
+    libraries.push({ Holdfast, dropIns });
   }
+  globalThis.setImmediate = real;
 });
 
 for (const kind of Object.keys(CONTESTS) as Kind[])
@@ -46,6 +66,14 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
 
     test('keeps them in outages, and then queues only callers that still wait', { timeout }, () =>
       checkSeeds(kind, SEEDS ?? OUTAGE_SEEDS, { hasOutages: true }),
+    );
+
+    test('keeps them if a pool lets requests overtake', { timeout }, () =>
+      checkSeeds(kind, SEEDS ?? OVERTAKING_SEEDS, { overtaking: 'pool' }),
+    );
+
+    test('keeps them if a new connection overtakes the requests of a broken one', { timeout }, () =>
+      checkSeeds(kind, SEEDS ?? OVERTAKING_SEEDS, { overtaking: 'reconnect' }),
     );
 
     if (HOLDFAST_SEED === undefined)
