@@ -15,6 +15,8 @@ export interface Handle {
   readonly value: string;
   /** When the lock expires, by `performance.now()`. It is 0 until this handle has acquired or renewed it. */
   readonly expiresAt: number;
+  /** How much longer the lock lasts, unless a late copy of an earlier, shorter renewal cuts it. Usually 0. */
+  readonly untrustedMs?: number;
   renew(ttlMs: number): Promise<void>;
   release(): Promise<void>;
 }

@@ -22,7 +22,7 @@ import {
   expiredError,
   statsOf,
 } from './errors.ts';
-import { expirationOf, Resources } from './resources.ts';
+import { expirationOf, hasExpired, Resources } from './resources.ts';
 import {
   type FullSettings,
   retryPolicyOf,
@@ -165,7 +165,7 @@ export class Redlock extends EventEmitter {
    */
   async extend(existing: Lock, duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
-    if (existing.expiration < Date.now()) throw expiredError();
+    if (hasExpired(existing)) throw expiredError();
     const call = new Call(this, existing.resources, settings);
     const handle = await call.run(() => call.resources.renew(existing, duration));
     existing.expiration = 0;

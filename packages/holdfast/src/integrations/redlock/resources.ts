@@ -139,6 +139,16 @@ export class Resources {
 const storedOf = (lock: Lock) => Lock.partOf(lock).stored;
 
 /** The `expiration` of a lock, by `Date.now()`, with redlock's allowance for clock drift. */
-export function expirationOf({ expiresAt }: Handle, ttlMs: number, driftFactor: number): number {
-  return Date.now() + Math.floor(expiresAt - performance.now()) - Math.round(driftFactor * ttlMs) - 2;
+export function expirationOf(
+  { expiresAt, untrustedMs = 0 }: Handle,
+  ttlMs: number,
+  driftFactor: number,
+): number {
+  const driftMs = Math.round(driftFactor * (ttlMs - untrustedMs)) + 2;
+  return Date.now() + Math.floor(expiresAt - performance.now()) - driftMs;
+}
+
+/** Whether it is too late to extend `lock`. If its `expiration` is only cautious, the server decides. */
+export function hasExpired(lock: { readonly expiration: number }): boolean {
+  return lock.expiration < Date.now() - (handles.get(lock)?.handle.untrustedMs ?? 0);
 }

@@ -13,7 +13,7 @@ import { type DropInFailure, isFailure, NotOurs, Unavailable } from '../drop-in/
 import { LOCK_SCRIPTS } from '../drop-in/plain.ts';
 import { withRetries } from '../drop-in/retry.ts';
 import { serversOf } from '../drop-in/servers.ts';
-import { expirationOf, Resources } from '../redlock/resources.ts';
+import { expirationOf, hasExpired, Resources } from '../redlock/resources.ts';
 import {
   retryPolicyOf,
   type Script,
@@ -326,7 +326,7 @@ async function acquire(
 
 async function extend(redlock: Redlock, lock: Lock, ttl: number): Promise<Lock> {
   const { resource } = lock;
-  if (lock.expiration < Date.now())
+  if (hasExpired(lock))
     throw new LockError(
       `Cannot extend lock on resource "${resource}" because the lock has already expired.`,
       0,
@@ -340,7 +340,7 @@ async function extend(redlock: Redlock, lock: Lock, ttl: number): Promise<Lock> 
   try {
     const handle = await withRetries(resources.servers, policy, () => resources.renew(lock, Number(ttl)));
     const expiration = expirationOf(handle, ttl, redlock.driftFactor);
-    if (expiration <= Date.now()) throw new NotOurs();
+    if (expiration + (handle.untrustedMs ?? 0) <= Date.now()) throw new NotOurs();
     return Object.assign(lock, { expiration });
   } catch (error) {
     // In version 4, a failed extension gives up the lock.
