@@ -146,6 +146,8 @@ const PARTS = {
   exitsAfterClosing: () =>
     process.on('SIGTERM', () => holdfast.close({ drainMs: LONG }).then(() => process.exit(0))),
   exitsWithoutSignal: () => void released.then(() => process.exit(0)),
+  exitsAfterDisconnecting: () =>
+    void released.then(() => process.once('disconnect', () => process.exit(0)).disconnect()),
   // A job of one instance that takes a lock of another, after the signal.
   twoInstances: () =>
     new Promise((started) => {
