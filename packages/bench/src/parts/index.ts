@@ -9,6 +9,7 @@ import { market } from './market/market.ts';
 import { memory } from './memory.ts';
 import { flood, overload } from './overload/overload.ts';
 import { quorum } from './quorum.ts';
+import { quorumCpu } from './quorum-cpu.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
 import { singleFlight } from './single-flight.ts';
@@ -42,6 +43,7 @@ export const parts: readonly Part[] = [
   semaphore,
   quorum,
   threeNodes,
+  quorumCpu,
   dropIns,
 ];
 

@@ -12,16 +12,18 @@ import { isNoisy, legendOf, markedText } from './noise.ts';
 const tablesOf = (results: readonly Result[]): Table[] =>
   results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables));
 
-/** This part's block names its own setup. */
-const isFrozenNode = ({ parts }: Result): boolean => parts.some(({ id }) => id === 'frozen-node');
+/** The blocks of these parts name their own setup. */
+const STANDALONE = ['frozen-node', 'quorum-cpu'];
+const has = ({ parts }: Result, ...ids: string[]): boolean => parts.some(({ id }) => ids.includes(id));
 
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
   headline,
   freeze: (results) => freezeBlock(tablesOf(results)),
   restart: (results) => restartBlock(tablesOf(results)),
-  'frozen-node': (results) => frozenNode(results.filter(isFrozenNode)),
+  'frozen-node': (results) => standalone(results.filter((result) => has(result, 'frozen-node'))),
+  'quorum-cpu': (results) => standalone(results.filter((result) => has(result, 'quorum-cpu'))),
   quorum,
-  machine: (results) => machine(results.filter((result) => !isFrozenNode(result))),
+  machine: (results) => machine(results.filter((result) => !has(result, ...STANDALONE))),
 };
 
 export function fillPage(page: string, results: readonly Result[]): string {
@@ -49,7 +51,7 @@ function markedCells(row: Row, rows: readonly Row[], columns: readonly Column[])
 }
 
 /** Empty if the part has not been saved. */
-function frozenNode(results: readonly Result[]): string {
+function standalone(results: readonly Result[]): string {
   const [table] = tablesOf(results);
   if (table === undefined) return '';
   const { rows, columns } = table;
