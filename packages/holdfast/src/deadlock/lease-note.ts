@@ -101,9 +101,15 @@ export class LeaseNote {
     const version = ++this.version;
     this.isPublished = text !== undefined;
     // A retry must not overwrite a later version.
-    const limits = { ...session.limits(), isCancelled: () => this.version !== version };
+    const isCancelled = () => this.version !== version;
+    // In a pool, the deletion may have overtaken this write, which then shows a wait that has ended.
+    const ran = () => {
+      if (text !== undefined && session.store.keepsOrder === false && !notes.has(this.key))
+        this.write(undefined);
+    };
+    const limits = { ...session.limits(), isCancelled, repliedLate: ran };
     this.written = session.inBackground(
-      session.store.waits.note(this.digest, text, TTL_MS, limits).catch((error: unknown) => {
+      session.store.waits.note(this.digest, text, TTL_MS, limits).then(ran, (error: unknown) => {
         this.isForbidden ||= warnIfForbidden(session, error);
       }),
     );
