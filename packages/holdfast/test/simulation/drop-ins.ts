@@ -36,6 +36,8 @@ export interface DropInStage {
   readonly clients: readonly object[];
   readonly ttlMs: number;
   readonly random: () => number;
+  /** Aborts after the run. A caller that still waits would otherwise use up its retries on a closed instance. */
+  readonly ended: AbortSignal;
   /** Simulates work. */
   rest(): Promise<void>;
   /** Makes a request, and resolves with `undefined` if it fails in a way that its `waitMs` allows. */
@@ -143,8 +145,10 @@ function onGivingUp({ dropIns, clients }: DropInStage, lock: Extendable, end: ()
   };
 }
 
-const redlockOf = ({ dropIns, clients }: DropInStage) =>
-  new dropIns.redlock5.Redlock(clients as redlock5.Client[], retriesFor(5 * RETRY_MS));
+const redlockOf = ({ dropIns, clients, ended }: DropInStage) =>
+  new dropIns.redlock5.Redlock(clients as redlock5.Client[], retriesFor(5 * RETRY_MS)).on('error', () =>
+    ended.throwIfAborted(),
+  );
 
 const acquiring = (...keys: string[]): DropInWay => ({
   call: async (stage) => {
@@ -159,37 +163,43 @@ const acquiring = (...keys: string[]): DropInWay => ({
 
 const using: DropInWay = {
   call: async (stage) => {
-    let done: Promise<unknown> | undefined;
-    await stage.ask(
+    const routine = async (signal: AbortSignal, context: redlock5.RedlockUsingContext) => {
+      const end = stage.holds({
+        key: MUTEX_KEY,
+        value: () => context.lock.value,
+        remainingMs: () => (signal.aborted ? 0 : context.lock.expiration - Date.now()),
+        isUnwarned: () => !signal.aborted,
+      });
+      await work(stage);
+      end();
+    };
+    // The wait ends when the routine begins, and the call goes on.
+    const running = await stage.ask(
       (waitMs) =>
-        new Promise<void>((began, failed) => {
-          done = redlockOf(stage)
-            .using([MUTEX_KEY], stage.ttlMs, retriesFor(waitMs), async (signal, context) => {
-              began();
-              const end = stage.holds({
-                key: MUTEX_KEY,
-                value: () => context.lock.value,
-                remainingMs: () => (signal.aborted ? 0 : context.lock.expiration - Date.now()),
-                isUnwarned: () => !signal.aborted,
-              });
-              await work(stage);
-              end();
-            })
-            .catch((error: Error) => {
-              failed(error);
-              tolerate(error);
-            });
+        new Promise<{ readonly done: Promise<void> }>((began, failed) => {
+          const done: Promise<void> = redlockOf(stage).using(
+            [MUTEX_KEY],
+            stage.ttlMs,
+            retriesFor(waitMs),
+            (signal, context) => {
+              began({ done });
+              return routine(signal, context);
+            },
+          );
+          done.catch(failed);
         }),
     );
-    await done;
+    await running?.done.catch(tolerate);
   },
 };
 
 const locking: DropInWay = {
   call: async (stage) => {
-    const { dropIns, clients, ttlMs } = stage;
+    const { dropIns, clients, ttlMs, ended } = stage;
     const lock = await stage.ask((waitMs) =>
-      new dropIns.redlock4.Redlock(clients, retriesFor(waitMs)).lock(MUTEX_KEY, ttlMs),
+      new dropIns.redlock4.Redlock(clients, retriesFor(waitMs))
+        .on('clientError', () => ended.throwIfAborted())
+        .lock(MUTEX_KEY, ttlMs),
     );
     if (lock !== undefined) await (await extending(lock, [MUTEX_KEY], stage, true)).unlock().catch(tolerate);
   },
@@ -224,7 +234,7 @@ async function take(
   const lock = await stage.ask(async (waitMs) => {
     const wait = waitMs === 0 ? { acquireAttemptsLimit: 1 } : { acquireTimeout: waitMs };
     const one = lockOf(stage, { ...given, ...wait, lockTimeout: stage.ttlMs, onLockLost }, permits);
-    if (!given.acquiredExternally) return one.acquire().then(() => one);
+    if (!given.acquiredExternally) return one.acquire(stage.ended).then(() => one);
     return (await one.tryAcquire().catch(tolerate)) ? one : undefined;
   });
   if (lock === undefined) return undefined;
