@@ -1,0 +1,68 @@
+import { expect, it } from 'vitest';
+import { close } from '../../src/close.ts';
+import type { Internals } from '../../src/holdfast-locks.ts';
+import { serversOf } from '../../src/integrations/drop-in/servers.ts';
+import { Mutex } from '../../src/integrations/redis-semaphore/index.ts';
+import { Redlock } from '../../src/integrations/redlock/index.ts';
+import { seed } from '../behaviour/support/seed.ts';
+import { Connection, type Network } from './connection.ts';
+import { sleep } from './distant.ts';
+import { play } from './seeded.ts';
+import { ModelServer } from './server/model-server.ts';
+import { EPOCH_MS } from './world.ts';
+
+it("allows for a copy of redlock's extension on a broken connection, and still sends the next one", () =>
+  play(seed, async ({ time, networkRandom: random }, owner) => {
+    const server = new ModelServer(() => EPOCH_MS + time.now);
+    const heldUp: number[] = [];
+    const network = { time, server, random, holdUpMs: () => heldUp.pop() ?? 0, log: () => {} };
+    const clients = [new Connection(network, owner, true)];
+    const first = await (await new Redlock(clients as never).acquire(['a'], 5_000)).extend(5_000);
+    await sleep(500);
+
+    heldUp.push(1_000);
+    const lock = await (await first.extend(5_000)).extend(60_000);
+    const promisedUntil = time.now + lock.expiration - Date.now();
+    await sleep(2_000);
+    const expiresAt = time.now + Number(server.call('PTTL', 'a'));
+    expect(expiresAt).toBeLessThan(10_000);
+    expect(promisedUntil).toBeLessThan(expiresAt);
+
+    // The copy might never have come, so only the server can say that the lock has expired.
+    lock.expiration = Date.now() - 1;
+    await (await lock.extend(60_000)).release();
+    await close((serversOf(clients).instance as Internals).context, 0);
+  }));
+
+it("reports an extension that a quorum cannot decide with redlock's error", () =>
+  play(seed, async ({ time, networkRandom: random }, owner) => {
+    const servers = [0, 1, 2].map(() => new ModelServer(() => EPOCH_MS + time.now));
+    const clients = servers.map(
+      (server) => new Connection({ time, server, random, log: () => {} }, owner, true),
+    );
+    const lock = await new Redlock(clients as never, { retryCount: 0 }).acquire(['a'], 600_000);
+    await sleep(500);
+    servers[0]?.call('DEL', 'a');
+    clients[2]?.silence(300_000);
+    await expect(lock.extend(600_000)).rejects.toMatchObject({
+      name: 'ExecutionError',
+      cause: { name: 'QuorumError' },
+    });
+    await close((serversOf(clients).instance as Internals).context, 0);
+  }));
+
+it('does not take up a mutex that has expired before the reply', () =>
+  play(seed, async ({ time, networkRandom: random }, owner) => {
+    const server = new ModelServer(() => EPOCH_MS + time.now);
+    // Only the renewal asks for the shorter time.
+    const serve: Network['serve'] = (run, { tail }) => {
+      if (tail?.includes('300')) client.delayReplies(500);
+      run();
+    };
+    const client = new Connection({ time, server, random, serve, log: () => {} }, owner, true);
+    const options = { identifier: 'job', refreshInterval: 0 };
+    await new Mutex(client, 'a', options).acquire();
+    const heir = new Mutex(client, 'a', { ...options, acquiredExternally: true, lockTimeout: 300 });
+    expect(await heir.tryAcquire()).toBe(false);
+    await close((serversOf([client]).instance as Internals).context, 0);
+  }));
