@@ -35,6 +35,8 @@ export interface DropInStage {
   readonly dropIns: DropIns;
   readonly clients: readonly object[];
   readonly ttlMs: number;
+  /** The pause between two attempts. */
+  readonly retryMs: number;
   readonly random: () => number;
   /** Aborts after the run. A caller that still waits would otherwise use up its retries on a closed instance. */
   readonly ended: AbortSignal;
@@ -62,7 +64,6 @@ export const PERMITS = 3;
 export const DROP_IN_FAILURE = /^(Execution|Lock|Timeout)Error$/;
 
 const NAME = 'simulated';
-const RETRY_MS = 10;
 /** `Date.now()` and the expiry of a key count whole milliseconds. */
 const ROUNDING_MS = 2;
 
@@ -76,10 +77,10 @@ function tolerate(error: Error): undefined {
 export const isClientError = ({ message }: Error): boolean =>
   /^(Socket closed unexpectedly|The client is offline|READONLY|LOADING|MISCONF)/.test(message);
 
-const retriesFor = (waitMs: number) => ({
-  retryCount: Math.ceil(waitMs / RETRY_MS),
-  retryDelay: RETRY_MS,
-  retryJitter: RETRY_MS / 2,
+const retriesFor = ({ retryMs }: DropInStage, waitMs: number) => ({
+  retryCount: Math.ceil(waitMs / retryMs),
+  retryDelay: retryMs,
+  retryJitter: retryMs / 2,
 });
 
 interface Extendable {
@@ -145,17 +146,18 @@ function onGivingUp({ dropIns, clients }: DropInStage, lock: Extendable, end: ()
   };
 }
 
-const redlockOf = ({ dropIns, clients, ended }: DropInStage) =>
-  new dropIns.redlock5.Redlock(clients as redlock5.Client[], retriesFor(5 * RETRY_MS)).on('error', () =>
-    ended.throwIfAborted(),
-  );
+const redlockOf = (stage: DropInStage) =>
+  new stage.dropIns.redlock5.Redlock(
+    stage.clients as redlock5.Client[],
+    retriesFor(stage, 5 * stage.retryMs),
+  ).on('error', () => stage.ended.throwIfAborted());
 
 const acquiring = (...keys: string[]): DropInWay => ({
   call: async (stage) => {
     const redlock = redlockOf(stage);
     const queue = stage.random() < 0.9;
     const lock = await stage.ask((waitMs) =>
-      redlock.acquire(keys, stage.ttlMs, { ...retriesFor(waitMs), ...(waitMs < 100 && { queue }) }),
+      redlock.acquire(keys, stage.ttlMs, { ...retriesFor(stage, waitMs), ...(waitMs < 100 && { queue }) }),
     );
     if (lock !== undefined) await (await extending(lock, keys, stage, false)).release().catch(tolerate);
   },
@@ -180,7 +182,7 @@ const using: DropInWay = {
           const done: Promise<void> = redlockOf(stage).using(
             [MUTEX_KEY],
             stage.ttlMs,
-            retriesFor(waitMs),
+            retriesFor(stage, waitMs),
             (signal, context) => {
               began({ done });
               return routine(signal, context);
@@ -197,7 +199,7 @@ const locking: DropInWay = {
   call: async (stage) => {
     const { dropIns, clients, ttlMs, ended } = stage;
     const lock = await stage.ask((waitMs) =>
-      new dropIns.redlock4.Redlock(clients, retriesFor(waitMs))
+      new dropIns.redlock4.Redlock(clients, retriesFor(stage, waitMs))
         .on('clientError', () => ended.throwIfAborted())
         .lock(MUTEX_KEY, ttlMs),
     );
@@ -232,7 +234,8 @@ async function take(
     isLost = true;
   };
   const lock = await stage.ask(async (waitMs) => {
-    const wait = waitMs === 0 ? { acquireAttemptsLimit: 1 } : { acquireTimeout: waitMs };
+    const wait =
+      waitMs === 0 ? { acquireAttemptsLimit: 1 } : { acquireTimeout: waitMs, retryInterval: stage.retryMs };
     const one = lockOf(stage, { ...given, ...wait, lockTimeout: stage.ttlMs, onLockLost }, permits);
     if (!given.acquiredExternally) return one.acquire(stage.ended).then(() => one);
     return (await one.tryAcquire().catch(tolerate)) ? one : undefined;

@@ -1,8 +1,8 @@
 /**
  * Small scenarios in virtual time: the unmodified library and scripts run against a model server, with
- * network delays, partitions, disconnects and outages, in processes that are paused and killed. Each is
- * generated from a seed: `HOLDFAST_SEED=123` runs only that one, and `HOLDFAST_SEEDS=5000` sets how many run
- * from there.
+ * network delays, partitions, disconnects, outages and overtaken requests, in processes that are paused and
+ * killed. Each is generated from a seed: `HOLDFAST_SEED=123` runs only that one, and `HOLDFAST_SEEDS=5000`
+ * sets how many run from there.
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';
@@ -24,8 +24,6 @@ vi.mock('../../src/integrations/redlock4/callback.ts', () => ({ withCallback: (w
 const PROCESSES = 3;
 const { HOLDFAST_SEED, HOLDFAST_SEEDS } = process.env;
 const SEEDS = HOLDFAST_SEEDS === undefined ? undefined : Number(HOLDFAST_SEEDS);
-const OUTAGE_SEEDS = 5;
-const OVERTAKING_SEEDS = 5;
 const CONTROL_SEEDS = 30;
 const SHORT_START = 'started on a lease of';
 const LATE_DEADLINE = "later than the server's";
@@ -58,22 +56,23 @@ beforeAll(async () => {
 
 for (const kind of Object.keys(CONTESTS) as Kind[])
   describe(`a ${kind}`, () => {
-    const seeds = SEEDS ?? (kind === 'semaphore over three servers' ? 10 : 30);
+    const { usual, outages, overtaking } = seedsOf(kind);
+    const seeds = SEEDS ?? usual;
 
     const timeout = 60_000 + 5_000 * seeds;
 
     test('keeps its guarantees in every scenario', { timeout }, () => checkSeeds(kind, seeds));
 
     test('keeps them in outages, and then queues only callers that still wait', { timeout }, () =>
-      checkSeeds(kind, SEEDS ?? OUTAGE_SEEDS, { hasOutages: true }),
+      checkSeeds(kind, SEEDS ?? outages, { hasOutages: true }),
     );
 
     test('keeps them if a pool lets requests overtake', { timeout }, () =>
-      checkSeeds(kind, SEEDS ?? OVERTAKING_SEEDS, { overtaking: 'pool' }),
+      checkSeeds(kind, SEEDS ?? overtaking, { overtaking: 'pool' }),
     );
 
     test('keeps them if a new connection overtakes the requests of a broken one', { timeout }, () =>
-      checkSeeds(kind, SEEDS ?? OVERTAKING_SEEDS, { overtaking: 'reconnect' }),
+      checkSeeds(kind, SEEDS ?? overtaking, { overtaking: 'reconnect' }),
     );
 
     if (HOLDFAST_SEED === undefined)
@@ -107,6 +106,14 @@ if (HOLDFAST_SEED === undefined)
       );
     });
   });
+
+/** How many fixed seeds each kind of run gets. A quorum costs several times as much as one server. */
+function seedsOf(kind: Kind): Record<'usual' | 'outages' | 'overtaking', number> {
+  const { servers, ways }: Contest = CONTESTS[kind];
+  const overtaking = servers === 3 ? 3 : 6;
+  if (ways.some((way) => 'call' in way)) return { usual: servers === 3 ? 6 : 15, outages: 1, overtaking };
+  return { usual: kind === 'semaphore over three servers' ? 10 : 30, outages: 5, overtaking };
+}
 
 async function checkSeeds(kind: Kind, seeds: number, variant?: Variant): Promise<void> {
   const first = HOLDFAST_SEED === undefined ? 1 : Number(HOLDFAST_SEED);
