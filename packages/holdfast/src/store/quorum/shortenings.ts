@@ -6,21 +6,25 @@
  * last, only A keeps the lease for 30 s. So the second renewal can be trusted for only 1 s.
  */
 import { setBounded } from '../../util/bounded-map.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { CallLimits } from '../target.ts';
 import type { QuorumNode } from './node.ts';
 
 interface Shortening {
   readonly node: number;
   readonly ttlMs: number;
-  /** Set once it has failed or was resent. No reply can then prove that no copy is on its way. */
-  isStray: boolean;
+  readonly sentAt: number;
 }
 
 /** The map needs a bound, since a lease that was lost and never released leaves its entry behind. */
 const MAX_LEASES = 10_000;
+/** After this time, a request without a reply counts as lost. Otherwise its node would be in doubt for good. */
+const LOST_AFTER_MS = 60_000;
 
 export class Shortenings {
   private readonly byLease = new Map<string, Set<Shortening>>();
+
+  constructor(private readonly clock: Clock) {}
 
   /** Sends a shortening renewal to one node, and tracks it until that node has certainly run it. */
   async send<T>(
@@ -30,32 +34,30 @@ export class Shortenings {
     renew: (limits: CallLimits) => Promise<T>,
   ): Promise<T> {
     const open = this.byLease.get(value) ?? new Set<Shortening>();
-    const sent: Shortening = { node: index, ttlMs, isStray: false };
+    const sent = { node: index, ttlMs, sentAt: this.clock.now() };
     setBounded(this.byLease, value, open.add(sent), MAX_LEASES);
     const { drops } = store;
+    let wasResent = false;
     const resent = () => {
-      sent.isStray = true;
+      wasResent = true;
       limits.resent?.();
     };
-    try {
-      return await renew({ ...limits, resent });
-    } catch (error) {
-      sent.isStray = true;
-      throw error;
-    } finally {
-      sent.isStray ||= store.drops !== drops;
-      // Only a node's shortest stray matters, so a node that keeps failing does not fill the set.
-      const isCovered = [...open].some(
-        (other) => other !== sent && other.isStray && other.node === index && other.ttlMs <= ttlMs,
-      );
-      if (!sent.isStray || isCovered) open.delete(sent);
-      if (open.size === 0) this.byLease.delete(value);
-    }
+    const replied = () => {
+      // If it may have been sent twice, a reply does not prove that no copy is on its way.
+      if (!wasResent && store.drops === drops) open.delete(sent);
+      if (this.byLease.get(value)?.size === 0) this.forget(value);
+    };
+    const reply = await renew({ ...limits, resent, repliedLate: replied });
+    replied();
+    return reply;
   }
 
-  /** The open shortenings that could cut a renewal for `ttlMs`, if it were sent now. */
+  /** The shortenings that could cut a renewal for `ttlMs`, if it were sent now. */
   below(value: string, ttlMs: number): readonly Shortening[] {
-    return [...(this.byLease.get(value) ?? [])].filter((one) => one.ttlMs < ttlMs);
+    const open = this.byLease.get(value);
+    if (open === undefined) return [];
+    for (const one of open) if (this.clock.now() - one.sentAt > LOST_AFTER_MS) open.delete(one);
+    return [...open].filter((one) => one.ttlMs < ttlMs);
   }
 
   forget(value: string): void {
