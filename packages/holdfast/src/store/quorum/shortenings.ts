@@ -37,6 +37,8 @@ export class Shortenings {
     const sent = { node: index, ttlMs, sentAt: this.clock.now() };
     setBounded(this.byLease, value, open.add(sent), MAX_LEASES);
     const { drops } = store;
+    // A disconnected client buffers the request, so its failed attempts to reconnect leave no copy behind.
+    const isBuffered = store.lastReply('').isDisconnected === true;
     let wasResent = false;
     const resent = () => {
       wasResent = true;
@@ -44,7 +46,7 @@ export class Shortenings {
     };
     const replied = () => {
       // If it may have been sent twice, a reply does not prove that no copy is on its way.
-      if (!wasResent && store.drops === drops) open.delete(sent);
+      if (!wasResent && (isBuffered || store.drops === drops)) open.delete(sent);
       if (this.byLease.get(value)?.size === 0) this.forget(value);
     };
     const reply = await renew({ ...limits, resent, repliedLate: replied });
