@@ -30,6 +30,9 @@ const LATE_DEADLINE = "later than the server's";
 /** These have their own controls, and must not stand in for the other checks. */
 const EXPIRY = new RegExp(`${SHORT_START}|${LATE_DEADLINE}`);
 
+/** The drop-ins have no listener, so their warnings go to the process. */
+const DROP_IN_WARNINGS = ['HOLDFAST_LIMIT_DIFFERS', 'HOLDFAST_TTL_TOO_SHORT'];
+
 const libraries: Library[] = [];
 beforeAll(async () => {
   // `KeepAlive` saves `setImmediate` when it is loaded, and has to get the virtual one too.
@@ -55,7 +58,7 @@ beforeAll(async () => {
 });
 
 for (const kind of Object.keys(CONTESTS) as Kind[])
-  describe(`a ${kind}`, () => {
+  describe(`a ${kind}`, { meta: { warnings: DROP_IN_WARNINGS } }, () => {
     const { usual, outages, overtaking } = seedsOf(kind);
     const seeds = SEEDS ?? usual;
 
