@@ -7,6 +7,7 @@ import { Redlock } from '../../src/integrations/redlock/index.ts';
 import { seed } from '../behaviour/support/seed.ts';
 import { Connection, type Network } from './connection.ts';
 import { sleep } from './distant.ts';
+import { onFaultyServers } from './faulty-servers.ts';
 import { play } from './seeded.ts';
 import { ModelServer } from './server/model-server.ts';
 import { EPOCH_MS } from './world.ts';
@@ -31,6 +32,19 @@ it("allows for a copy of redlock's extension on a broken connection, and still s
     // The copy might never have come, so only the server can say that the lock has expired.
     lock.expiration = Date.now() - 1;
     await (await lock.extend(60_000)).release();
+    await close((serversOf(clients).instance as Internals).context, 0);
+  }));
+
+it("does not let redlock's retry of an extension cut a later one", () =>
+  onFaultyServers(1, async ({ servers: [server] }) => {
+    const clients = [server.client];
+    const lock = await new Redlock(clients as never, { retryDelay: 500 }).acquire(['a'], 60_000);
+    server.error = 'ERR not now';
+    const retried = lock.extend(5_000);
+    await sleep(100);
+    server.error = undefined;
+    await Promise.all([lock.extend(60_000), retried]);
+    expect(server.model.call('PTTL', 'a')).toBeGreaterThan(50_000);
     await close((serversOf(clients).instance as Internals).context, 0);
   }));
 

@@ -112,7 +112,8 @@ async function extending<L extends Extendable>(
   };
   const extend = async (number: number, ms: number) => {
     unconfirmed.set(number, Date.now() + ms - ROUNDING_MS);
-    const lock = (await latest.lock.extend(ms).catch(tolerate)) as L | undefined;
+    const failed = (error: Error) => (stage.ended.aborted ? undefined : tolerate(error));
+    const lock = (await latest.lock.extend(ms).catch(failed)) as L | undefined;
     if (lock === undefined || number < latest.number) return;
     latest = { lock, number, expiration: lock.expiration };
     for (const other of unconfirmed.keys()) if (other <= number) unconfirmed.delete(other);

@@ -17,7 +17,8 @@ export interface Handle {
   readonly expiresAt: number;
   /** How much longer the lock lasts, unless a late copy of an earlier, shorter renewal cuts it. Usually 0. */
   readonly untrustedMs?: number;
-  renew(ttlMs: number): Promise<void>;
+  /** @param call identifies the user's call, if that may try again */
+  renew(ttlMs: number, call?: object): Promise<void>;
   release(): Promise<void>;
 }
 

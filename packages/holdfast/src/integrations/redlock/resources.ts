@@ -61,7 +61,8 @@ export class Resources {
 
   async renew(lock: { readonly value: unknown }, ttlMs: number): Promise<Handle> {
     const handle = isTtl(ttlMs) ? this.handleOf(lock) : this.plain(String(lock.value));
-    await handle.renew(ttlMs);
+    // Each call of the user has its own `Resources`.
+    await handle.renew(ttlMs, this);
     return handle;
   }
 
