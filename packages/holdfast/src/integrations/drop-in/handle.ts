@@ -15,6 +15,8 @@ export interface Handle {
   readonly value: string;
   /** When the lock expires, by `performance.now()`. It is 0 until this handle has acquired or renewed it. */
   readonly expiresAt: number;
+  /** The length of the renewal that `expiresAt` comes from, if calls may overlap. It may be another call's. */
+  readonly renewedMs?: number | undefined;
   /** How much longer the lock lasts, unless a late copy of an earlier, shorter renewal cuts it. Usually 0. */
   readonly untrustedMs?: number;
   /** @param call identifies the user's call, if that may try again */

@@ -140,12 +140,8 @@ export class Resources {
 const storedOf = (lock: Lock) => Lock.partOf(lock).stored;
 
 /** The `expiration` of a lock, by `Date.now()`, with redlock's allowance for clock drift. */
-export function expirationOf(
-  { expiresAt, untrustedMs = 0 }: Handle,
-  ttlMs: number,
-  driftFactor: number,
-): number {
-  const driftMs = Math.round(driftFactor * (ttlMs - untrustedMs)) + 2;
+export function expirationOf({ expiresAt, renewedMs }: Handle, ttlMs: number, driftFactor: number): number {
+  const driftMs = Math.round(driftFactor * (renewedMs ?? ttlMs)) + 2;
   return Date.now() + Math.floor(expiresAt - performance.now()) - driftMs;
 }
 
