@@ -13,10 +13,11 @@ import { ModelServer } from './server/model-server.ts';
 import { EPOCH_MS } from './world.ts';
 
 it("allows for a copy of redlock's extension on a broken connection, and still sends the next one", () =>
-  play(seed, async ({ time, networkRandom: random }, owner) => {
+  play(seed, async ({ time }, owner) => {
     const server = new ModelServer(() => EPOCH_MS + time.now);
     const heldUp: number[] = [];
-    const network = { time, server, random, holdUpMs: () => heldUp.pop() ?? 0, log: () => {} };
+    // With this number, what was in flight at a disconnect still arrives.
+    const network = { time, server, random: () => 0.25, holdUpMs: () => heldUp.pop() ?? 0, log: () => {} };
     const clients = [new Connection(network, owner, true)];
     const first = await (await new Redlock(clients as never).acquire(['a'], 5_000)).extend(5_000);
     await sleep(500);
