@@ -13,8 +13,10 @@ export class OpenBroadcast implements Registered {
   registryIndex = -1;
   /** Set when the attempt is rolled back, or the lease is released or detached. A late grant is undone. */
   isUnwanted = false;
-  /** Set when the whole acquire has ended. A queue entry that a late request has added is removed too. */
+  /** Set when the whole acquire has ended. Whatever a late request has won for it is released. */
   isAcquireOver = false;
+  /** Set then too, and when its lease is detached. A queue entry that a late request has added is removed. */
+  hasLeftQueue = false;
 
   constructor(
     private readonly open: Registry<OpenBroadcast>,
@@ -48,6 +50,12 @@ export class OpenBroadcasts {
       if (exact ? call.value !== value : !call.value.startsWith(`${value}:`)) continue;
       call.isUnwanted = true;
       call.isAcquireOver ||= !exact;
+      call.hasLeftQueue ||= !exact;
     }
+  }
+
+  /** Marks the requests of an acquire that leaves the queues, but keeps its lease. */
+  leaveQueue(holderId: string): void {
+    for (const call of this.open.all()) call.hasLeftQueue ||= call.value.startsWith(`${holderId}:`);
   }
 }

@@ -43,8 +43,8 @@ async function retract<B extends Ballot, V>(
   const { value } = ballot;
   const call = openBroadcasts.begin(value, 1);
   const { deadlineAt } = quorum.nodeLimits();
-  const limits = { deadlineAt, isCancelled: () => call.isAcquireOver };
+  const limits = { deadlineAt, isCancelled: () => call.hasLeftQueue };
   await rules.retract(node, value, entry, ticket, limits).catch(() => {});
   call.settled();
-  if (call.isAcquireOver) giveBackAt(quorum, rules, ballot, node, valueWithoutLease(ballot), entry);
+  if (call.hasLeftQueue) giveBackAt(quorum, rules, ballot, node, valueWithoutLease(ballot), entry);
 }
