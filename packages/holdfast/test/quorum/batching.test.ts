@@ -1,8 +1,7 @@
-/** The votes of one tick reach each node as a few script calls. */
+/** Many calls to a quorum in one tick. Its votes are not batched, unlike a lock's releases. */
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { Holdfast } from '../../src/index.ts';
-import { callsDuring } from '../behaviour/support/server.ts';
 import { PATIENT } from '../suites/timeouts.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 
@@ -30,16 +29,18 @@ describe.each([
     return peer;
   }
 
-  test('with many new names takes a few script calls on each node', async () => {
-    await using peer = await warmPeer();
-    const calls = await callsDuring(nodes.server(0), ['eval', 'evalsha'], async () => {
-      await Promise.all(acquireMany(peer));
-      await peer.drain();
-    });
-    expect(calls).toBeLessThan(MANY / 4);
+  test('with a new name is granted although the clients quit in the same tick', async () => {
+    const clients = nodes.ports.map((port) => new Redis({ host: '127.0.0.1', port }).on('error', () => {}));
+    await using holdfast = new Holdfast(clients, PATIENT).on('warning', () => {});
+    const useSome = () => Array.from({ length: 8 }, () => of(holdfast, freshName()).use(() => 'done'));
+    await Promise.all(useSome());
+    await Promise.all(clients.map((one) => one.ping()));
+    const jobs = Promise.allSettled(useSome());
+    await Promise.allSettled(clients.map((one) => one.quit()));
+    expect(await jobs).toEqual(Array(8).fill({ status: 'fulfilled', value: 'done' }));
   });
 
-  test('is granted to only one of the tries in a batch', async () => {
+  test('is granted to only one of the tries in a tick', async () => {
     await using peer = await warmPeer();
     const one = of(peer.holdfast, freshName());
     const leases = await Promise.all(Array.from({ length: 8 }, () => one.tryAcquire()));
