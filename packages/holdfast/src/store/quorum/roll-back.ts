@@ -43,7 +43,8 @@ async function retract<B extends Ballot, V>(
   const { value } = ballot;
   const call = openBroadcasts.begin(value, 1);
   const { deadlineAt } = quorum.nodeLimits();
-  const limits = { deadlineAt, isCancelled: () => call.hasLeftQueue };
+  // A detach does not cancel it, since no release would ever remove this vote.
+  const limits = { deadlineAt, isCancelled: () => call.isAcquireOver };
   await rules.retract(node, value, entry, ticket, limits).catch(() => {});
   call.settled();
   if (call.hasLeftQueue) giveBackAt(quorum, rules, ballot, node, valueWithoutLease(ballot), entry);
