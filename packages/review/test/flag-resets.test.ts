@@ -227,3 +227,9 @@ test('400 modules with the same helpers and the same key are reviewed within the
   const files = Object.fromEntries(Array.from({ length: 400 }, (_, at) => [`m${at}.js`, text]));
   expect(await endless(files)).toEqual([]);
 });
+
+test('a function that turns one setting on and off 400 times is reviewed within the time limit', async () => {
+  const step =
+    "if (await redis.get('sale')) log();\nawait redis.set('sale', 1);\nawait redis.set('sale', 0);\n";
+  expect(await endless(`export async function demo() {\n${step.repeat(400)}}`)).toEqual([]);
+});

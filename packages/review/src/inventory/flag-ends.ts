@@ -2,13 +2,17 @@
 
 import { isLogging } from '../analysis/values/builtins.ts';
 import { unknown } from '../analysis/values/value.ts';
-import type { Code } from '../syntax/code.ts';
+import type { Code, Fn } from '../syntax/code.ts';
 import { verbOfCall } from '../syntax/verbs.ts';
 import { namesIn, parts, walk } from '../syntax/walk.ts';
 import { RELEASE, words } from '../vocabulary.ts';
+import { layoutOf } from './layout.ts';
 import type { Site, Sites, Use } from './sites.ts';
 
 const FINISH = /\b(finish|complete|end|done|stop|clear|cleanup)/;
+
+/** By the sites on a key, and by function. */
+const workLines = new WeakMap<readonly Site[], Map<Fn, readonly number[]>>();
 
 /** Whether a function either sets or removes it, but never both. */
 export function toggles(write: Site, removal: Site): boolean {
@@ -25,15 +29,7 @@ export function toggles(write: Site, removal: Site): boolean {
 
 /** Whether the call is in a `finally`, an `ensure` or a `defer`. */
 export function runsOnExit({ fn, line }: Use): boolean {
-  let found = false;
-  walk(fn.body, (code) => {
-    const cleanup = code.is === 'try' ? code.finally : code.is === 'defer' ? code.call : undefined;
-    if (cleanup)
-      walk(cleanup, (one) => {
-        found ||= one.line === line;
-      });
-  });
-  return found;
+  return layoutOf(fn).cleanupLines.has(line);
 }
 
 /** Whether a removal follows other work, or is in a function that is called when work has ended. */
@@ -47,22 +43,30 @@ export function endsWork(removal: Use, onKey: readonly Site[], sites: Sites): bo
 
 /** Whether its function does other work before it, and after the line `since`. */
 export function followsWork({ fn, line }: Use, onKey: readonly Site[], sites: Sites, since = 0): boolean {
-  const isWork = (code: Code): boolean =>
-    code.is === 'call'
-      ? verbOfCall(code, code.name) === undefined &&
-        !isLogging(code.name, unknown(namesIn(code.of).join('.'))) &&
-        !/key$/i.test(code.name)
-      : // Ruby calls a method by its bare name.
-        code.is === 'name' || code.is === 'yield';
-  const ownLines = onKey
-    .flatMap((site) => [site, ...sites.usesOf(site.fn)])
-    .flatMap((use) => (use.fn === fn ? use.line : []));
-  let follows = false;
+  const byFunction = workLines.get(onKey) ?? new Map<Fn, readonly number[]>();
+  const lines = byFunction.get(fn) ?? workLinesIn(fn, onKey, sites);
+  workLines.set(onKey, byFunction.set(fn, lines));
+  return lines.some((one) => one > since && one < line);
+}
+
+/** The lines that do something other than using the key. */
+function workLinesIn(fn: Fn, onKey: readonly Site[], sites: Sites): number[] {
+  const callers = [...new Set(onKey.map((site) => site.fn))].flatMap((one) => sites.usesOf(one));
+  const ownLines = new Set([...onKey, ...callers].filter((use) => use.fn === fn).map(({ line }) => line));
+  const lines: number[] = [];
   walk(fn.body, (code) => {
     const steps = code.is === 'block' ? code.items : code.is === 'call' ? [code] : [];
-    follows ||= steps.some(
-      (step) => step.line > since && step.line < line && !ownLines.includes(step.line) && isWork(step),
-    );
+    for (const step of steps) if (!ownLines.has(step.line) && isWork(step)) lines.push(step.line);
   });
-  return follows;
+  return lines;
+}
+
+function isWork(code: Code): boolean {
+  // Ruby calls a method by its bare name.
+  if (code.is !== 'call') return code.is === 'name' || code.is === 'yield';
+  return (
+    verbOfCall(code, code.name) === undefined &&
+    !isLogging(code.name, unknown(namesIn(code.of).join('.'))) &&
+    !/key$/i.test(code.name)
+  );
 }

@@ -5,11 +5,12 @@
 
 import { groupBy } from '../multimap.ts';
 import type { Code } from '../syntax/code.ts';
-import { namesIn, parts, walk } from '../syntax/walk.ts';
+import { namesIn } from '../syntax/walk.ts';
 import { IN_PROGRESS, OFF, words } from '../vocabulary.ts';
 import { followsWork, runsOnExit } from './flag-ends.ts';
 import { constantOf, isStamp, type Write } from './flag-values.ts';
 import { literalOf } from './keys.ts';
+import { layoutOf, linesOf } from './layout.ts';
 import type { Site, Sites, Use } from './sites.ts';
 
 const ON = /^(1|true|yes|on|active|started|locked)$/i;
@@ -53,12 +54,16 @@ export function isSetBack(
   ];
   const checksIn = byFunction(withCallers(reads).filter(({ reply }) => reply === 'tested'));
   const starts = withCallers(raises.map(({ site }) => site));
-  const guarded = starts.filter((raise) => checksIn(raise).some((check) => guards(check, raise)));
+  const guarded = starts.filter((raise) => isGuarded(raise, checksIn(raise)));
   const ends = withCallers(resets.map(({ site }) => site));
   const endsIn = byFunction(ends);
-  const enclosesWork = (raise: Use, reset: Use): boolean =>
-    leadsTo(raise, reset) && (runsOnExit(reset) || followsWork(reset, sites.onKey(write), sites, raise.line));
-  if (guarded.some((raise) => endsIn(raise).some((reset) => enclosesWork(raise, reset)))) return true;
+  const onKey = sites.onKey(write);
+  const enclosesWork = (raise: Use): boolean => {
+    const own = endsIn(raise).filter((reset) => leadsTo(raise, reset));
+    const last = own.toSorted((a, b) => a.line - b.line).at(-1);
+    return own.some(runsOnExit) || (last !== undefined && followsWork(last, onKey, sites, raise.line));
+  };
+  if (guarded.some(enclosesWork)) return true;
 
   // Another function may end the work, and the callers are often in files that are not parsed. A cache's
   // `dirty` flag is used in the same way, so then the names have to show work in progress.
@@ -93,7 +98,15 @@ function namesState(label: string): boolean {
   return IN_PROGRESS.test(name) && /\b(is|running|busy|ongoing|in ?(progress|flight))\b/.test(name);
 }
 
-function choicesOf(write: Write, sites: Sites): Choice[] {
+const knownChoices = new WeakMap<Write, readonly Choice[]>();
+
+function choicesOf(write: Write, sites: Sites): readonly Choice[] {
+  const choices = knownChoices.get(write) ?? readChoices(write, sites);
+  knownChoices.set(write, choices);
+  return choices;
+}
+
+function readChoices(write: Write, sites: Sites): Choice[] {
   const position = write.fn.parameters.findIndex(({ name }) => namesIn(write.value).includes(name));
   const passed = (position < 0 ? [] : sites.callersOf(write.fn)).flatMap((site) => {
     const value = site.call.args[position]?.value;
@@ -107,21 +120,18 @@ function choicesOf(write: Write, sites: Sites): Choice[] {
   }));
 }
 
-function has(branch: Code | undefined, use: Use): boolean {
-  return branch !== undefined && (branch.line === use.line || parts(branch).some((one) => has(one, use)));
-}
-
-/** Whether the check can keep the code from raising the flag, or make it wait. */
-function guards(check: Use, raise: Use): boolean {
-  const decides = (branch: Code | undefined): boolean => has(branch, raise) || leaves(branch);
-  let found = false;
-  walk(raise.fn.body, (code) => {
-    if (code.line > raise.line) return;
-    if (code.is === 'loop') found ||= has(code.test, check);
-    if (code.is === 'if' && (code.line >= check.line || has(code.test, check)))
-      found ||= decides(code.then) || decides(code.else);
+/** Whether one of the checks can keep the code from raising the flag, or make it wait. */
+function isGuarded(raise: Use, checks: readonly Use[]): boolean {
+  if (checks.length === 0) return false;
+  const checkLines = new Set(checks.map(({ line }) => line));
+  const firstCheck = checks.reduce((first, { line }) => Math.min(first, line), Infinity);
+  const hasCheck = (test: Code | undefined): boolean => [...linesOf(test)].some((one) => checkLines.has(one));
+  const decides = (branch: Code | undefined): boolean => linesOf(branch).has(raise.line) || leaves(branch);
+  return layoutOf(raise.fn).decisions.some((code) => {
+    if (code.line > raise.line) return false;
+    if (code.is === 'loop') return hasCheck(code.test);
+    return (code.line >= firstCheck || hasCheck(code.test)) && (decides(code.then) || decides(code.else));
   });
-  return found;
 }
 
 function leaves(code: Code | undefined): boolean {
@@ -132,15 +142,6 @@ function leaves(code: Code | undefined): boolean {
 
 /** Whether they are in the same branch, unlike in a toggle, a circuit breaker or a rollback. */
 function leadsTo(raise: Use, reset: Use): boolean {
-  let isApart = false;
-  walk(raise.fn.body, (code) => {
-    const branches =
-      code.is === 'if'
-        ? [code.then, code.else]
-        : code.is === 'try'
-          ? code.catches.map(({ body }) => body)
-          : [];
-    isApart ||= branches.some((one) => has(one, raise) !== has(one, reset));
-  });
-  return !isApart;
+  const { branchesAt } = layoutOf(raise.fn);
+  return branchesAt.get(raise.line) === branchesAt.get(reset.line);
 }

@@ -173,8 +173,17 @@ function addsExpiry({ parameters, body }: Fn): boolean {
   return hasFallback || (ttl.byDefault !== undefined && !isOff(ttl.byDefault));
 }
 
+/** Every write of a key asks for all the others. */
+const knownWrites = new WeakMap<Site, readonly Write[]>();
+
+function writesOf(site: Site, commands: FlagCommands): readonly Write[] {
+  const writes = knownWrites.get(site) ?? readWrites(site, commands);
+  knownWrites.set(site, writes);
+  return writes;
+}
+
 /** go-redis spells "no expiry" as a final 0. */
-function writesOf(site: Site, { operands }: FlagCommands): Write[] {
+function readWrites(site: Site, { operands }: FlagCommands): Write[] {
   const [, fields, ...rest] = operandsOf(site.call);
   if (site.verb === 'hset' && fields?.is === 'object' && rest.length === 0)
     return fields.entries.flatMap(([name, value]) =>
