@@ -32,12 +32,13 @@ describe.each([
   test('with a new name is granted although the clients quit in the same tick', async () => {
     const clients = nodes.ports.map((port) => new Redis({ host: '127.0.0.1', port }).on('error', () => {}));
     await using holdfast = new Holdfast(clients, PATIENT).on('warning', () => {});
-    const useSome = () => Array.from({ length: 8 }, () => of(holdfast, freshName()).use(() => 'done'));
-    await Promise.all(useSome());
+    const acquireSome = () => Array.from({ length: 8 }, () => of(holdfast, freshName()).acquire());
+    await Promise.all(acquireSome());
     await Promise.all(clients.map((one) => one.ping()));
-    const jobs = Promise.allSettled(useSome());
+    // Not `use`: a release that is written after QUIT resets the connection, which loses unread replies.
+    const leases = Promise.allSettled(acquireSome());
     await Promise.allSettled(clients.map((one) => one.quit()));
-    expect(await jobs).toEqual(Array(8).fill({ status: 'fulfilled', value: 'done' }));
+    expect(await leases).toMatchObject(Array(8).fill({ status: 'fulfilled' }));
   });
 
   test('is granted to only one of the tries in a tick', async () => {
