@@ -8,12 +8,21 @@ import { onFaultyServers } from './faulty-servers.ts';
 
 const READS = [scripts.resultRead.sha, scripts.resultRead.body];
 
-test("the poll's result is delivered although the read after the grant gets no reply", () =>
+/** In small steps, since the simulated clock would jump over one long sleep within a turn of the event loop. */
+async function reconnect() {
+  for (let ms = 0; ms < 50; ms++) await sleep(1);
+}
+
+test('the lock is free if the connection breaks after the poll, and the caller exits with its result', () =>
   onFaultyServers(1, async ({ servers: [server], open }) => {
     let delayedReads: (() => void)[] | undefined;
+    let reconnecting: Promise<unknown> | undefined;
+    let hasExited = false;
     const send = async (command: Command) => {
-      if (delayedReads !== undefined && READS.includes(command.head?.[0] ?? ''))
+      if (reconnecting !== undefined) await reconnecting;
+      else if (delayedReads !== undefined && READS.includes(command.head?.[0] ?? ''))
         await new Promise<void>((resolve) => delayedReads?.push(resolve));
+      if (hasExited) throw new Error('Connection is closed.');
       return await server.client.send(command);
     };
     const work = withResolvers<string>();
@@ -29,7 +38,10 @@ test("the poll's result is delivered although the read after the grant gets no r
     work.resolve('shared');
     await running;
     while (delayedReads.length === 1) await sleep(10);
-    delayedReads[0]?.();
-    expect(await Promise.race([waiting, sleep(100)])).toBe('shared');
-    expect(await open().lock('rates').acquire({ waitMs: 100 })).toBeDefined();
+    const [poll, readAfterGrant] = delayedReads;
+    poll?.();
+    reconnecting = reconnect().then(readAfterGrant);
+    expect(await waiting).toBe('shared');
+    hasExited = true;
+    expect(await open().lock('rates').acquire({ waitMs: 500 })).toBeDefined();
   }));
