@@ -41,6 +41,7 @@ const VERSIONS = [
       '1.11.0+eed0e07b',
       '1.12.0',
       '1.13.0',
+      '1.14.0',
     ] as const
   ).map((version) => ({
     version,
