@@ -35,8 +35,8 @@ const PLAN = {
   longHolds: 0,
   stopsEarly: true,
   mix: { wait: 1 },
-  // The callers start together, so after a multiple of `waitMs` they would all be between two waits.
-  warmUpMs: 3_000,
+  // Below `waitMs`: a hold can outlast a wait, and C9 accepts a timeout only if an outage overlaps its call.
+  warmUpMs: 1_000,
   durationMs: 1_000,
   allowedErrors: ERRORS,
   allowedReleaseErrors: ERRORS,
