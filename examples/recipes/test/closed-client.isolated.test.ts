@@ -44,7 +44,7 @@ const CLIENTS = {
 
 async function open(kind: keyof typeof CLIENTS) {
   const { client, id, isOpen } = await CLIENTS[kind]();
-  const holdfast = new Holdfast(client, { commandTimeoutMs: 60_000 }).on('warning', () => {});
+  const holdfast = new Holdfast(client, { prefix: false, commandTimeoutMs: 60_000 }).on('warning', () => {});
   onTestFinished(() => holdfast.close());
   async function giveUp(): Promise<void> {
     await server.command('CLIENT', 'KILL', 'ID', id);
@@ -139,7 +139,7 @@ it("the shutdown guide's loop ends with the error of a client that has given up"
     import { Holdfast } from 'holdfast';
     import { Redis } from 'ioredis';
     const redis = new Redis('${server.url}', { retryStrategy: () => null });
-    const holdfast = new Holdfast(redis);
+    const holdfast = new Holdfast(redis, { prefix: false });
     await redis.client('KILL', 'ID', await redis.client('ID'), 'SKIPME', 'no');
     ${/### Loops and timers.*?```ts\n(.*?)```/s.exec(guide)?.[1]}`;
   // A loop that spins ignores SIGTERM.

@@ -14,7 +14,7 @@ const server = sharedServer();
 
 function instance(waitMs = 60_000): Holdfast {
   const redis = new Redis(server.url);
-  const holdfast = new Holdfast(redis, { waitMs }).on('warning', () => {});
+  const holdfast = new Holdfast(redis, { prefix: false, waitMs }).on('warning', () => {});
   onTestFinished(() => holdfast.close().finally(() => redis.disconnect()));
   return holdfast;
 }

@@ -137,7 +137,7 @@ function handMade(): Locks {
 
 /** As docs/stack/migrating.md recommends while both run. */
 function ownApi(): Locks {
-  const holdfast = new Holdfast(connect());
+  const holdfast = new Holdfast(connect(), { prefix: false });
   return polling(async (name) => {
     const lease = await holdfast.lock(name).tryAcquire();
     return lease && (() => lease.release());

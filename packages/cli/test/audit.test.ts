@@ -101,7 +101,7 @@ const TABLE: readonly Row[] = [
   {
     title: 'Holdfast: a lock, a semaphore, a read-write lock with three readers, a waiter',
     fill: async () => {
-      const holdfast = new Holdfast(redis);
+      const holdfast = new Holdfast(redis, { prefix: false });
       await holdfast.lock('mine:lock', { ttlMs: DAY }).acquire();
       await holdfast.semaphore('mine:semaphore', { limit: 3 }).acquire();
       for (let i = 0; i < 3; i++) await holdfast.readWrite('mine:rw-lock').read.acquire();
@@ -358,7 +358,7 @@ describe('scanning and output', () => {
   });
 
   test('counts Holdfast locks but not their helper keys', { tags: ['extended'] }, async () => {
-    const holdfast = new Holdfast(redis);
+    const holdfast = new Holdfast(redis, { prefix: false });
     await holdfast.lock('mine:lock').acquire();
     await holdfast.lock('order:1').acquire();
     await holdfast.semaphore('seats', { limit: 2 }).acquire();
@@ -393,7 +393,7 @@ describe('scanning and output', () => {
   });
 
   test('links to the migration guide only for libraries that it covers', { tags: ['extended'] }, async () => {
-    await new Holdfast(redis).lock('order:1').acquire();
+    await new Holdfast(redis, { prefix: false }).lock('order:1').acquire();
     await redis.set('unacked_mutex', '1', 'EX', 300);
     expect((await run(server.url, ['audit'])).stdout).not.toContain('migrating');
     await redlockOn(redis).acquire(['locks:account:1'], 10_000);

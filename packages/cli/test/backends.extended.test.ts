@@ -27,7 +27,7 @@ const PRIMITIVES: Record<string, Guarded> = {
 async function expectWorkingLocks({ url }: { url: string }): Promise<void> {
   const worker = async (): Promise<number[]> => {
     const redis = new Redis(url, { protocol: 2, enableReadyCheck: false, disableClientInfo: true });
-    const holdfast = new Holdfast(redis, { waitMs: 60_000 });
+    const holdfast = new Holdfast(redis, { prefix: false, waitMs: 60_000 });
     holdfast.on('warning', () => {});
     const written: number[] = [];
     try {

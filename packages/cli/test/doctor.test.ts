@@ -98,7 +98,7 @@ test('warns when a prefixed name collides with an unprefixed one', { tags: ['ext
   const { url } = await started();
   const redis = new Redis(url);
   const [plain, app, other] = [undefined, 'app', 'other'].map(
-    (prefix) => new Holdfast(redis, prefix === undefined ? {} : { prefix }),
+    (prefix) => new Holdfast(redis, { prefix: prefix ?? false }),
   );
   await other?.lock('n').use(() => {});
   await plain?.lock('app:n').use(() => {});

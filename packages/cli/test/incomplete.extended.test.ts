@@ -17,7 +17,10 @@ afterAll(() => server?.shutdown());
 async function contend(...names: string[]): Promise<Redis> {
   const redis = new Redis(server.url);
   const settings = { ttlMs: 600_000, waitMs: 600_000, commandTimeoutMs: 60_000 };
-  const [holder, waiter] = [new Holdfast(redis, settings), new Holdfast(redis, settings)];
+  const [holder, waiter] = [
+    new Holdfast(redis, { prefix: false, ...settings }),
+    new Holdfast(redis, { prefix: false, ...settings }),
+  ];
   onTestFinished(async () => {
     await Promise.all([waiter.close(), holder.close()]);
     redis.disconnect();

@@ -191,7 +191,7 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
     const trap = join(folder(), 'ran');
     const redis = new Redis(server.url);
     // The synchronous shell calls below block renewals.
-    const holdfast = new Holdfast(redis, { ttlMs: 600_000 });
+    const holdfast = new Holdfast(redis, { prefix: false, ttlMs: 600_000 });
     await holdfast.lock('orders').acquire();
     await holdfast.lock('invoices').acquire();
     await holdfast.lock('job:7').acquire();

@@ -23,9 +23,12 @@ import { doctor } from './support/doctor.ts';
 const SLOW = { timeout: 180_000 };
 
 /** A program with default settings. */
-function application(url: string, options: HoldfastOptions = {}): { redis: Redis; holdfast: Holdfast } {
+function application(
+  url: string,
+  options: Partial<HoldfastOptions> = {},
+): { redis: Redis; holdfast: Holdfast } {
   const redis = new Redis(url).on('error', () => {});
-  const holdfast = new Holdfast(redis, options);
+  const holdfast = new Holdfast(redis, { prefix: false, ...options });
   holdfast.on('warning', () => {});
   onTestFinished(async () => {
     redis.disconnect();

@@ -22,7 +22,7 @@ const root = folder();
 beforeAll(async () => {
   server = await startServer();
   redis = new Redis(server.url);
-  holdfast = new Holdfast(redis, { waitMs: 50_000 });
+  holdfast = new Holdfast(redis, { prefix: false, waitMs: 50_000 });
 });
 afterAll(async () => {
   await holdfast?.close();

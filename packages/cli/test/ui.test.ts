@@ -18,7 +18,7 @@ let url = '';
 beforeAll(async () => {
   server = await startServer();
   redis = new Redis(server.url);
-  holdfast = new Holdfast(redis, { label: 'billing', ttlMs: LONG });
+  holdfast = new Holdfast(redis, { prefix: false, label: 'billing', ttlMs: LONG });
   tool = start(server.url, ['ui', '--port', '0', '--json']);
   await eventually(() => tool.text.stdout.includes('}'), {
     withinMs: 20_000,
@@ -163,7 +163,9 @@ describe.skipIf(!hasBrowser('holdfast ui'))('in a browser', { tags: ['extended']
 
   test('keeps showing an expired lease after the lock is free', async () => {
     const gone = new Redis(server.url);
-    await new Holdfast(gone, { label: 'exporter', ttlMs: 8_000 }).lock('nightly-export').acquire();
+    await new Holdfast(gone, { prefix: false, label: 'exporter', ttlMs: 8_000 })
+      .lock('nightly-export')
+      .acquire();
     gone.disconnect();
     await rowOf('nightly-export').filter({ hasText: 'missed renewal' }).waitFor();
     await tab.locator('.tile.of-silent').click();

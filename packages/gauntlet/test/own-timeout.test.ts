@@ -7,7 +7,7 @@ import { isOwnTimeout, SHORT_MS } from '../src/worker/own-timeout.ts';
 it('a late majority is an ordinary timeout only for a short wait that has run out', async () => {
   await using testbed = await startTestbed({ nodes: 3 });
   const connected = await connectTo(testbed.direct, 'ioredis 6');
-  const holdfast = new Holdfast(connected.client, { commandTimeoutMs: 30_000 });
+  const holdfast = new Holdfast(connected.client, { prefix: false, commandTimeoutMs: 30_000 });
   holdfast.on('warning', () => {});
   const lock = holdfast.lock('a');
   await lock.use(() => {});

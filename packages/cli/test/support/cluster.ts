@@ -18,10 +18,10 @@ export function addressOf({ port }: RedisProcess): string {
 /** By default, its leases outlast any test. It is closed when the test ends. */
 export function instanceIn(
   { ports }: Pick<Cluster, 'ports'>,
-  options: HoldfastOptions = { ttlMs: 600_000, waitMs: 60_000 },
+  options: Partial<HoldfastOptions> = { ttlMs: 600_000, waitMs: 60_000 },
 ): Holdfast {
   const client = new Client(ports.map((port) => ({ host: '127.0.0.1', port }))).on('error', () => {});
-  const holdfast = new Holdfast(client, options);
+  const holdfast = new Holdfast(client, { prefix: false, ...options });
   holdfast.on('warning', () => {});
   onTestFinished(async () => {
     client.disconnect();

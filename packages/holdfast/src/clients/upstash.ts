@@ -27,7 +27,7 @@ const NO_RETRIES = { attempts: 0, backoff: () => 0 };
  * import { fromUpstash } from 'holdfast';
  *
  * declare const client: Parameters<typeof fromUpstash>[0]; // Redis.fromEnv()
- * const holdfast = new Holdfast(fromUpstash(client));
+ * const holdfast = new Holdfast(fromUpstash(client), { prefix: 'lock' });
  */
 export function fromUpstash(client: UpstashLike): Client {
   const own = (client as { client?: Requester }).client;

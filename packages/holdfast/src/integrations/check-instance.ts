@@ -13,6 +13,6 @@ export function checkInstance(holdfast: unknown): void {
   throw argumentError(
     isInstance
       ? otherCopyText('holdfast: this instance')
-      : `holdfast: expected the result of new Holdfast(client), got ${shown(holdfast)}`,
+      : `holdfast: expected the result of new Holdfast(client, options), got ${shown(holdfast)}`,
   );
 }

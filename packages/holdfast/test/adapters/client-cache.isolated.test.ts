@@ -102,7 +102,7 @@ describe.each(Object.entries(DEPLOYMENTS))('%s', (kind, start) => {
     const options = { RESP: 3, clientSideCache: { ttl: 0, maxEntries: 0 }, keyPrefix };
     const all = deployment.create(redis, options) as [Reader, ...Reader[]];
     await Promise.all(all.map((one) => one.on('error', () => {}).connect()));
-    const holdfast = new Holdfast(all, PATIENT);
+    const holdfast = new Holdfast(all, { prefix: false, ...PATIENT });
     onTestFinished(async () => {
       await holdfast.close();
       await Promise.all(all.map((one) => one.destroy()));
@@ -171,7 +171,7 @@ describe.each(['6', '5'])('the connections of node-redis %s', (version) => {
   async function warningsWith(...all: object[]): Promise<string[]> {
     await Promise.all(all.map((one) => (one as Reader).on('error', () => {}).connect()));
     onTestFinished(async () => void (await Promise.all(all.map((one) => (one as Reader).destroy()))));
-    await using holdfast = new Holdfast(all, PATIENT);
+    await using holdfast = new Holdfast(all, { prefix: false, ...PATIENT });
     return await warningsOf(holdfast);
   }
 
@@ -227,8 +227,8 @@ test.for(PLAIN_CLIENTS.filter(([kind]) => kind in clients))(
     ];
     onTestFinished(() => cached.end().then(other.end));
     // A longer lease would come as an offer, which every client confirms.
-    await using waiter = new Holdfast(cached.client, { ...PATIENT, ttlMs: 10_000 });
-    await using holder = new Holdfast(other.client, PATIENT);
+    await using waiter = new Holdfast(cached.client, { prefix: false, ...PATIENT, ttlMs: 10_000 });
+    await using holder = new Holdfast(other.client, { prefix: false, ...PATIENT });
     const read = () => (cached.client as Reader).get('Zoë');
     const info = async () => String(await server.command('INFO', 'all'));
     await server.command('SET', 'Zoë', 'old');

@@ -39,14 +39,17 @@ function warningsOf(holdfast: LocksOnly): string[] {
 }
 
 test.each<[string, () => LocksOnly]>([
-  ['a client', () => new Holdfast(multi(0))],
-  ['a view of a client', () => new Holdfast(multi(0).withTypeMapping({}))],
-  ['a named adapter', () => new Holdfast(fromNodeRedis(multi(0) as never))],
-  ['holdfast/lock', () => new LocksOnly(multi(0))],
-  ['a quorum', () => new Holdfast([ordinary(0), multi(1), multi(2)])],
+  ['a client', () => new Holdfast(multi(0), { prefix: false })],
+  ['a view of a client', () => new Holdfast(multi(0).withTypeMapping({}), { prefix: false })],
+  ['a named adapter', () => new Holdfast(fromNodeRedis(multi(0) as never), { prefix: false })],
+  ['holdfast/lock', () => new LocksOnly(multi(0), { prefix: false })],
+  ['a quorum', () => new Holdfast([ordinary(0), multi(1), multi(2)], { prefix: false })],
   [
     'a cluster',
-    () => new Holdfast(redis.createMultiDbCluster({ databases: [{ options: { rootNodes: [] } }] }).client),
+    () =>
+      new Holdfast(redis.createMultiDbCluster({ databases: [{ options: { rootNodes: [] } }] }).client, {
+        prefix: false,
+      }),
   ],
   [
     'Sentinel',
@@ -54,6 +57,7 @@ test.each<[string, () => LocksOnly]>([
       new Holdfast(
         redis.createMultiDbSentinel({ databases: [{ options: { name: 'main', sentinelRootNodes: [] } }] })
           .client,
+        { prefix: false },
       ),
   ],
 ])('%s gets one warning', async (_, create) => {
@@ -64,7 +68,7 @@ test.each<[string, () => LocksOnly]>([
 });
 
 test('an ordinary client gets no warning', async () => {
-  await using holdfast = new Holdfast(ordinary(0));
+  await using holdfast = new Holdfast(ordinary(0), { prefix: false });
   const codes = warningsOf(holdfast);
   await nextTurn();
   expect(codes).toEqual([]);
@@ -72,7 +76,7 @@ test('an ordinary client gets no warning', async () => {
 
 test('a pool, whose keyPrefix cannot be read, is rejected with the same explanation', () => {
   const { client } = redis.createMultiDbClientPool({ databases: [{ options: optionsOf(0) }] });
-  expect(() => new Holdfast(client)).toThrow(/each process fails over by itself/);
+  expect(() => new Holdfast(client, { prefix: false })).toThrow(/each process fails over by itself/);
 });
 
 test.for<[string, (client: never, name: string) => Promise<unknown>]>([
@@ -105,7 +109,7 @@ test.concurrent.for([
   async ([name, kinds], context) => {
     const clients = kinds.map((create, index) => create(index));
     await Promise.all(clients.map((one) => connect(one, context)));
-    await using holdfast = new Holdfast(clients, PATIENT);
+    await using holdfast = new Holdfast(clients, { prefix: false, ...PATIENT });
     const codes = warningsOf(holdfast);
     const lease = await holdfast.lock(name).acquire();
     const next = holdfast.lock(name).use(() => 'done');

@@ -69,7 +69,7 @@ describe.concurrent('with the default retryStrategy', () => {
     await using proxy = await startProxy(await server());
     await using one = await open(proxy.port);
     await one.holdfast.close();
-    await using late = new Holdfast(await pause(proxy, one.client), { waitMs: 45_000 });
+    await using late = new Holdfast(await pause(proxy, one.client), { prefix: false, waitMs: 45_000 });
     await proxy.refuse(false);
     expect(await late.lock(fresh('late')).use(() => 'held')).toBe('held');
   });
@@ -119,7 +119,7 @@ describe.concurrent("the user's own strategy is named, and causes no probe", () 
       slotsRefreshTimeout: 30_000,
     }).on('error', () => {});
     onTestFinished(() => client.disconnect());
-    await using holdfast = new Holdfast(client, { commandTimeoutMs: 500 });
+    await using holdfast = new Holdfast(client, { prefix: false, commandTimeoutMs: 500 });
     await client.ping();
     await Promise.all(cluster.nodes.map((node) => node.server.kill9()));
     expect(await warningsOf(holdfast)).toEqual([expect.stringContaining('clusterRetryStrategy: ')]);

@@ -26,7 +26,7 @@ test.concurrent.for(['ioredis 6', 'node-redis 6'] as const)(
       kind === 'ioredis 6' ? login : { credentialsProvider },
     );
     onTestFinished(end);
-    await using holdfast = new Holdfast(client, PATIENT);
+    await using holdfast = new Holdfast(client, { prefix: false, ...PATIENT });
     const warnings = new Map<string, string>();
     holdfast.on('warning', ({ code, message }) => warnings.set(code, message));
     await holdfast.lock('job').acquire();

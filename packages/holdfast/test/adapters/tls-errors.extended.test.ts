@@ -72,7 +72,7 @@ describe.each(Object.entries(CLIENTS))('%s', (_, connect) => {
     ['a missing client certificate', () => ({ ca: server.tls?.ca }), /requires a (TLS )?client certificate/],
     ['the wrong host', () => ({ ca: server.tls?.ca, servername: 'other.test' }), /is for another host/],
   ])('names %s', async (_, tls, cause) => {
-    await using holdfast = new Holdfast(connect(tls()), { commandTimeoutMs: 300 });
+    await using holdfast = new Holdfast(connect(tls()), { prefix: false, commandTimeoutMs: 300 });
     // On a busy machine, the first handshake may take longer than a call.
     await eventually(async () => cause.test(await messageOf(holdfast.inspect('job'))));
     const lock = holdfast.lock('job');
@@ -83,7 +83,7 @@ describe.each(Object.entries(CLIENTS))('%s', (_, connect) => {
 
 test('a quorum names the cause for each node', async () => {
   const clients = [1, 2, 3].map(() => ioredis({}).on('error', ignore));
-  await using holdfast = new Holdfast(clients, { commandTimeoutMs: 300 });
+  await using holdfast = new Holdfast(clients, { prefix: false, commandTimeoutMs: 300 });
   await eventually(async () => {
     expect(await messageOf(holdfast.lock('job').acquire({ waitMs: 500 }))).toMatch(
       /certificate is not trusted/,
@@ -95,7 +95,7 @@ test('a quorum names the cause for each node', async () => {
 test('the cause is forgotten once the client has connected', async () => {
   const tls = {};
   const client = ioredis(tls).on('error', ignore);
-  await using holdfast = new Holdfast(client, { commandTimeoutMs: 300 });
+  await using holdfast = new Holdfast(client, { prefix: false, commandTimeoutMs: 300 });
   await eventually(async () => /not trusted/.test(await messageOf(holdfast.inspect('job'))));
   const { ca, keyFile = '' } = server.tls ?? {};
   Object.assign(client.options.tls ?? {}, { ca, cert: ca, key: readFileSync(keyFile) });

@@ -9,7 +9,7 @@ import { freshName, queued } from './support/server.ts';
 test('a waiter of holdfast/lock gets the lock from a holder of holdfast, with a greater token', async () => {
   const server = await startServer();
   const redis = new Redis(server.url);
-  const [complete, locks] = [new Holdfast(redis), new Locks(redis)];
+  const [complete, locks] = [new Holdfast(redis, { prefix: false }), new Locks(redis, { prefix: false })];
   const name = freshName('entry');
 
   const first = await complete.lock(name).acquire();
@@ -28,5 +28,7 @@ test('a waiter of holdfast/lock gets the lock from a holder of holdfast, with a 
 
 test('a list of servers is rejected with the name of the right entry point', () => {
   const client = () => new Redis({ lazyConnect: true });
-  expect(() => new Locks([client(), client(), client()])).toThrow(/complete package 'holdfast'/);
+  expect(() => new Locks([client(), client(), client()], { prefix: false })).toThrow(
+    /complete package 'holdfast'/,
+  );
 });

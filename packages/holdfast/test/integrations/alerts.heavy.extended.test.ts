@@ -57,7 +57,7 @@ class Job implements AsyncDisposable {
     readonly server: RedisProcess,
   ) {}
 
-  async start(actions: string[], options?: HoldfastOptions): Promise<Worker> {
+  async start(actions: string[], options?: Partial<HoldfastOptions>): Promise<Worker> {
     const port = ports.get(this.name)?.[this.workers.length];
     const redisPorts = [this.server, ...this.furtherNodes].map((node) => node.port);
     const config = { redisPorts, port, options: { ...PATIENT, ...options } };

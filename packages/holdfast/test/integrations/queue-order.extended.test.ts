@@ -64,7 +64,7 @@ const decorated =
     const { prototype } = Service;
     const method = Object.getOwnPropertyDescriptor(prototype, 'run') as PropertyDescriptor;
     Object.defineProperty(prototype, 'run', decorator(prototype, 'run', method) ?? method);
-    const imports = [HoldfastModule.forRoot({ client, ...PATIENT })];
+    const imports = [HoldfastModule.forRoot({ prefix: false, client, ...PATIENT })];
     const root = { module: class {}, imports, providers: [Service] };
     const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
     onTestFinished(() => app.close());

@@ -150,7 +150,7 @@ test('a signal aborts the wait', async () => {
 });
 
 test('a semaphore adopts a detached Holdfast lease', async () => {
-  const holdfast = new Holdfast(redis);
+  const holdfast = new Holdfast(redis, { prefix: false });
   const key = fresh();
   const lease = await holdfast.semaphore(`holdfast-semaphore:${key}`, { limit: 1 }).acquire();
   const handler = new Semaphore(redis, key, 1, {

@@ -124,7 +124,7 @@ describe.each(binaries)('$label', (binary) => {
   test('the dashboard reads every kind', async () => {
     await using server = await startServer({ binary });
     const client = connect(server.port);
-    await using holdfast = new Holdfast(client, LONG);
+    await using holdfast = new Holdfast(client, { prefix: false, ...LONG });
     const leases = await Promise.all(KINDS.map((kind) => kind(holdfast, 'seen').acquire()));
     const { locks } = await readSnapshot(
       fromIoredis(client),
@@ -148,7 +148,7 @@ describe.each(binaries)('$label', (binary) => {
   test('an instance keeps working when its address leads to another version, and back', async () => {
     const port = await freePort();
     const client = connect(port, { retryStrategy: () => 20, maxRetriesPerRequest: null });
-    await using holdfast = new Holdfast(client, LONG);
+    await using holdfast = new Holdfast(client, { prefix: false, ...LONG });
     for (const options of [{}, { binary }, {}]) {
       await using server = await startServer({ ...options, port });
       expect(await client.info('server')).toContain(server.binary.version);

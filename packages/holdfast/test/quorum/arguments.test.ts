@@ -29,13 +29,13 @@ describe('an invalid list of clients', () => {
     ['a list with a hole', /entry 3: it is undefined/, () => [closed(), closed(), undefined]],
     ['a nested list', /entry 2: it is a nested array/, () => [closed(), [closed()]]],
   ])('%s is rejected by the constructor', (_, message, list) => {
-    expect(() => new Holdfast(list() as never)).toThrow(message);
-    expect(() => new Holdfast(list() as never)).toThrow(TypeError);
+    expect(() => new Holdfast(list() as never, { prefix: false })).toThrow(message);
+    expect(() => new Holdfast(list() as never, { prefix: false })).toThrow(TypeError);
   });
 
   it('with the same client twice is rejected by the constructor', () => {
     const one = closed();
-    expect(() => new Holdfast([one, closed(), one])).toThrow(/entry 3 is a duplicate/);
+    expect(() => new Holdfast([one, closed(), one], { prefix: false })).toThrow(/entry 3 is a duplicate/);
   });
 
   it('with two clients of one server is rejected by the first call of any kind', async () => {

@@ -40,7 +40,7 @@ async function nodesThatCheckSlots(): Promise<Nodes> {
 async function requestsOfFirstAcquire({ ports }: Nodes, options: object = {}): Promise<number> {
   const clients = ports.map((port) => new Redis({ host: '127.0.0.1', port, ...options }));
   const spies = clients.map((client) => vi.spyOn(client, 'sendCommand'));
-  const holdfast = new Holdfast(clients, PATIENT);
+  const holdfast = new Holdfast(clients, { prefix: false, ...PATIENT });
   onTestFinished(async () => {
     await holdfast.close();
     for (const client of clients) client.disconnect();

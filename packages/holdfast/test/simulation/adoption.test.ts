@@ -13,7 +13,7 @@ it('undoes an adoption whose reply is lost: the detached lease keeps its expiry,
   play(seed, async ({ time, networkRandom: random }, owner) => {
     const server = new ModelServer(() => EPOCH_MS + time.now);
     const connection = new Connection({ time, server, random, log: () => {} }, owner, false);
-    const holdfast = new Holdfast(connection, { ttlMs: TTL_MS, commandTimeoutMs: 1_000 });
+    const holdfast = new Holdfast(connection, { prefix: false, ttlMs: TTL_MS, commandTimeoutMs: 1_000 });
     holdfast.on('warning', () => {});
     // This first adoption loads the script, since a lost NOSCRIPT would keep the second one from running.
     const lease = await holdfast.adopt((await holdfast.lock('job').acquire()).detach());

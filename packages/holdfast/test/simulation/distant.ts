@@ -22,7 +22,7 @@ export interface Distant {
  * several `nodes`, the instance uses a quorum.
  */
 export type OpenDistant = (
-  options?: HoldfastOptions & { roundTripMs?: number; sharded?: boolean; nodes?: number },
+  options?: Partial<HoldfastOptions> & { roundTripMs?: number; sharded?: boolean; nodes?: number },
 ) => Distant;
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -51,7 +51,7 @@ export function inVirtualTime<T>(scenario: (open: OpenDistant) => Promise<T>): P
         };
         return Object.create(connection, { send: { value: send } });
       });
-      const holdfast = new Holdfast(nodes > 1 ? clients : clients[0], options);
+      const holdfast = new Holdfast(nodes > 1 ? clients : clients[0], { prefix: false, ...options });
       holdfast.on('warning', () => {});
       instances.push(holdfast);
       return {

@@ -42,7 +42,7 @@ export class FaultyServer {
 export interface FaultyWorld {
   readonly servers: readonly [FaultyServer, ...FaultyServer[]];
   /** Opens an instance on `client`, by default on all the servers. Its leases outlast every scenario. */
-  open(options?: HoldfastOptions, client?: Client): Holdfast;
+  open(options?: Partial<HoldfastOptions>, client?: Client): Holdfast;
   fail(error: string | undefined): void;
 }
 
@@ -57,7 +57,7 @@ export function onFaultyServers<T>(count: number, scenario: (world: FaultyWorld)
     const instances: Holdfast[] = [];
     const open: FaultyWorld['open'] = (options, client) => {
       const clients = count === 1 ? servers[0].client : servers.map((server) => server.client);
-      const holdfast = new Holdfast(client ?? clients, { ttlMs: 600_000, ...options });
+      const holdfast = new Holdfast(client ?? clients, { prefix: false, ttlMs: 600_000, ...options });
       holdfast.on('warning', () => {});
       instances.push(holdfast);
       return holdfast;

@@ -49,7 +49,7 @@ describe('a stall', () => {
   it('is noticed by an instance that has never had a reply', () =>
     Congestion.play(async (world) => {
       world.stall(6_000);
-      await using holdfast = new Holdfast(world.clients());
+      await using holdfast = new Holdfast(world.clients(), { prefix: false });
       await world.offer(20, 5_000, locks(holdfast));
       expect(await parksCallers(holdfast, world)).toBe(true);
     }));
@@ -112,7 +112,7 @@ describe('a group', () => {
   it('may exceed 2,000 callers if they have all called before the first reply', { tags: ['extended'] }, () =>
     Congestion.play(async (world) => {
       world.roundTripMs = 300;
-      await using holdfast = new Holdfast(world.clients());
+      await using holdfast = new Holdfast(world.clients(), { prefix: false });
       const startedAt: number[] = [];
       const work = () => startedAt.push(performance.now());
       await Promise.all(world.burst(6_000, (name) => holdfast.lock(name).use(work)));

@@ -13,7 +13,7 @@ test('inspect() shows host, pid and label of a holder after hours', () =>
     const server = new ModelServer(() => 1_797_000_000_000 + time.now);
     const connection = new Connection({ time, server, random: networkRandom, log: () => {} }, owner, true);
     const shown: object[] = [];
-    await using holdfast = new Holdfast(connection, { label: 'night job' });
+    await using holdfast = new Holdfast(connection, { prefix: false, label: 'night job' });
     await holdfast.lock('report', { ttlMs: 600_000 }).use(async () => {
       for (let hour = 0; hour < 5; hour++) {
         await new Promise((resolve) => setTimeout(resolve, HOUR_MS));

@@ -80,7 +80,7 @@ export class Spike {
       const client = clients.length === 1 ? clients[0] : clients;
       return Object.assign(owner, {
         clients,
-        holdfast: time.as(owner, () => new Holdfast(client as object)),
+        holdfast: time.as(owner, () => new Holdfast(client as object, { prefix: false })),
       });
     });
   }

@@ -6,7 +6,7 @@ import { PATIENT } from './timeouts.ts';
 
 export interface Backend {
   /** A new instance, with a client of its own where there is one. */
-  open(options?: HoldfastOptions): Promise<Holdfast>;
+  open(options?: Partial<HoldfastOptions>): Promise<Holdfast>;
   /** Called once, after all instances are closed. */
   end(): Promise<void>;
 }
@@ -81,7 +81,7 @@ export interface Opened {
 export function withInstances(
   start: () => Promise<Backend>,
   ready: (opened: Opened) => void,
-): (options?: HoldfastOptions) => Promise<Holdfast> {
+): (options?: Partial<HoldfastOptions>) => Promise<Holdfast> {
   let backend: Backend;
   // The tests run concurrently, so all instances stay open until the last one has ended.
   const opened: Holdfast[] = [];

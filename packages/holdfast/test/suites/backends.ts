@@ -29,7 +29,7 @@ export function backendOf(make: () => Promise<Made>): Backend {
     open: async (options) => {
       const one = await make();
       made.push(one);
-      return new Holdfast(one.client, options);
+      return new Holdfast(one.client, { prefix: false, ...options });
     },
     end: async () => void (await Promise.all(made.map((one) => one.end()))),
   };

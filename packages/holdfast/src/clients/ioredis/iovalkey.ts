@@ -10,7 +10,7 @@ import { fromIoredisCluster, type IoredisClusterLike } from './ioredis-cluster.t
  * import { fromIovalkey } from 'holdfast';
  * import { Valkey } from 'iovalkey';
  *
- * const holdfast = new Holdfast(fromIovalkey(new Valkey()));
+ * const holdfast = new Holdfast(fromIovalkey(new Valkey()), { prefix: 'lock' });
  */
 export const fromIovalkey = (client: IoredisLike): Client => fromIoredis(client, 'iovalkey');
 

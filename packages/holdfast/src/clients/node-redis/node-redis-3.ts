@@ -42,7 +42,7 @@ interface NodeRedis3Options {
  * import { fromNodeRedis3 } from 'holdfast';
  *
  * declare const client: Parameters<typeof fromNodeRedis3>[0]; // createClient()
- * const holdfast = new Holdfast(fromNodeRedis3(client));
+ * const holdfast = new Holdfast(fromNodeRedis3(client), { prefix: 'lock' });
  */
 export function fromNodeRedis3(client: NodeRedis3Like): Client {
   const send = ({ name, ...rest }: Command) =>

@@ -33,7 +33,7 @@ export interface NodeRedis4Like extends Emitter, Sending {
  * import { fromNodeRedis4 } from 'holdfast';
  *
  * declare const client: Parameters<typeof fromNodeRedis4>[0]; // await createClient().connect()
- * const holdfast = new Holdfast(fromNodeRedis4(client));
+ * const holdfast = new Holdfast(fromNodeRedis4(client), { prefix: 'lock' });
  */
 export function fromNodeRedis4(client: NodeRedis4Like): Client {
   const sending = client.options?.legacyMode ? (client.v4 as Sending) : client;

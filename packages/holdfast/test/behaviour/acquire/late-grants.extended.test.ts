@@ -69,7 +69,7 @@ function withOneSlowReply(ms: number): { redis: Redis; slow(): void } {
 
 interface Kind {
   readonly what: string;
-  acquire(holdfast: Holdfast, name: string, options: HoldfastOptions): Promise<Lease>;
+  acquire(holdfast: Holdfast, name: string, options: Partial<HoldfastOptions>): Promise<Lease>;
   queueLength(holdfast: Holdfast, name: string): Promise<number>;
   queueKey(name: string): string;
 }
@@ -91,11 +91,11 @@ const KINDS: readonly Kind[] = [
 
 describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
   test('a grant that is read after it expired is discarded, even if its waiter has polled since', async () => {
-    await using a = new Holdfast(client());
+    await using a = new Holdfast(client(), { prefix: false });
     await using proxy = await startProxy(server);
     const { redis, deliver } = withStalledSubscriber(proxy.port);
-    await using w = new Holdfast(redis);
-    await using b = new Holdfast(client());
+    await using w = new Holdfast(redis, { prefix: false });
+    await using b = new Holdfast(client(), { prefix: false });
     const name = freshName();
     const queue = (length: number) => eventually(async () => (await queueLength(a, name)) === length);
     const waitedIn = (length: number) => eventually(() => isWaitedIn(server, queueKey(name), length));
@@ -132,8 +132,8 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
 
   test('releasing a late grant does not release the next grant of the same acquire', async () => {
     const { redis, slow } = withOneSlowReply(1_600);
-    await using w = new Holdfast(redis);
-    await using b = new Holdfast(client());
+    await using w = new Holdfast(redis, { prefix: false });
+    await using b = new Holdfast(client(), { prefix: false });
     const other = freshName();
     const held = await acquire(b, other, { ttlMs: 60_000 });
     // This wait leaves W subscribed.
@@ -154,10 +154,10 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
   });
 
   test('undoing a late attempt does not release the next grant of the same acquire', async () => {
-    await using other = new Holdfast(client());
+    await using other = new Holdfast(client(), { prefix: false });
     await using proxy = await startProxy(server);
     const far = client(proxy.port);
-    await using ours = new Holdfast(far);
+    await using ours = new Holdfast(far, { prefix: false });
     const name = freshName();
     await (await acquire(ours, name, {})).release();
     // Subscribe first, so that nothing comes between the attempt and the wait.
@@ -185,7 +185,11 @@ describe.each(KINDS)('a $what', ({ acquire, queueLength, queueKey }) => {
 
   test('a waiter behind one that was served by polling still notices an expiry', async () => {
     paceClock(server);
-    const [x, w, p] = [new Holdfast(client()), new Holdfast(client()), new Holdfast(client())];
+    const [x, w, p] = [
+      new Holdfast(client(), { prefix: false }),
+      new Holdfast(client(), { prefix: false }),
+      new Holdfast(client(), { prefix: false }),
+    ];
     const name = freshName();
     const options = { ttlMs: 400, waitMs: 30_000, renew: false };
     const queue = (length: number) => eventually(async () => (await queueLength(x, name)) === length);

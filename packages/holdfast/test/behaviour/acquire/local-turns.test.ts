@@ -301,7 +301,7 @@ describe('a semaphore with local turns', () => {
 
 test('localTurns is rejected over a quorum', async () => {
   const clients = [a, b, other].map(({ client }) => client);
-  expect(() => new Holdfast(clients, { localTurns: true })).toThrow('localTurns');
+  expect(() => new Holdfast(clients, { prefix: false, localTurns: true })).toThrow('localTurns');
 });
 
 const fenceOf = (name: string) => `holdfast:{${name}}:fence:`;

@@ -13,9 +13,9 @@ describe('minReplicas', () => {
   const clients: Redis[] = [];
   const instances: Holdfast[] = [];
 
-  function open(minReplicas: number, options: HoldfastOptions = {}): Holdfast {
+  function open(minReplicas: number, options: Partial<HoldfastOptions> = {}): Holdfast {
     const client = new Redis({ port: master.port, host: '127.0.0.1' });
-    const holdfast = new Holdfast(client, { minReplicas, ...options });
+    const holdfast = new Holdfast(client, { prefix: false, minReplicas, ...options });
     clients.push(client);
     instances.push(holdfast);
     return holdfast;
@@ -175,11 +175,11 @@ describe('minReplicas', () => {
 
   it('rejects unsupported setups immediately', () => {
     const two = [new Redis({ lazyConnect: true }), new Redis({ lazyConnect: true })];
-    expect(() => new Holdfast(two, { minReplicas: 1 })).toThrow(
+    expect(() => new Holdfast(two, { prefix: false, minReplicas: 1 })).toThrow(
       /minReplicas: expected a client with one connection/,
     );
     expect(() => Holdfast.inMemory({ minReplicas: 1 })).toThrow(/minReplicas/);
-    expect(() => new Holdfast(two.slice(0, 1), { minReplicas: 101 })).toThrow(RangeError);
-    expect(() => new Holdfast(two.slice(0, 1), { minReplicas: 1.5 })).toThrow(RangeError);
+    expect(() => new Holdfast(two.slice(0, 1), { prefix: false, minReplicas: 101 })).toThrow(RangeError);
+    expect(() => new Holdfast(two.slice(0, 1), { prefix: false, minReplicas: 1.5 })).toThrow(RangeError);
   });
 });

@@ -56,7 +56,7 @@ describe.for(KINDS)('the waiters in a lost $queue key', ({ queue, of }) => {
       };
     };
     const client = Object.create(real, { send: { value: send }, openSubscriber: { value: openSubscriber } });
-    const holdfast = new Holdfast(client, { ttlMs: TTL, waitMs: TTL, commandTimeoutMs: TTL });
+    const holdfast = new Holdfast(client, { prefix: false, ttlMs: TTL, waitMs: TTL, commandTimeoutMs: TTL });
     holdfast.on('warning', () => {});
     onTestFinished(async () => {
       for (const gate of [subscribing, ...replies.values()]) gate.open();

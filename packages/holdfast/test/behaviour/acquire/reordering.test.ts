@@ -9,7 +9,7 @@ import { freshName, queueKey } from '../support/server.ts';
 const server = serversForFile();
 const OTHER = 'hf1-other.process:1';
 
-async function setUp(options?: HoldfastOptions) {
+async function setUp(options?: Partial<HoldfastOptions>) {
   const clock = stoppedClock();
   const instance = await controlled(server(), options);
   const name = freshName();

@@ -45,8 +45,8 @@ describe('a waiter subscribed on a replica', () => {
   }
 
   test('is skipped, never overlaps with the holder, and is served eventually', async () => {
-    await using normal = new Holdfast(connect(master));
-    await using deaf = new Holdfast(listeningAtReplica());
+    await using normal = new Holdfast(connect(master), { prefix: false });
+    await using deaf = new Holdfast(listeningAtReplica(), { prefix: false });
     const name = 'subscriber';
     let holders = 0;
     let most = 0;

@@ -11,7 +11,7 @@ test.concurrent.for(['ioredis 5', 'node-redis 6'] as const)(
     await using server = await startServer();
     const { client, end } = await clients[kind](server);
     onTestFinished(async () => void (await end()));
-    await using holdfast = new Holdfast(client, { waitMs: 120_000, ttlMs: 120_000 });
+    await using holdfast = new Holdfast(client, { prefix: false, waitMs: 120_000, ttlMs: 120_000 });
     let warnings = 0;
     holdfast.on('warning', ({ code }) => code === 'HOLDFAST_SERVER_BEHIND' && warnings++);
     const calls: Promise<string>[] = [];
@@ -33,7 +33,12 @@ test.concurrent.for(['ioredis 5', 'node-redis 6'] as const)(
 async function patientInstance() {
   const server = await startServer();
   const { client, end } = await clients['ioredis 5'](server);
-  const holdfast = new Holdfast(client, { waitMs: 120_000, ttlMs: 120_000, commandTimeoutMs: 120_000 });
+  const holdfast = new Holdfast(client, {
+    prefix: false,
+    waitMs: 120_000,
+    ttlMs: 120_000,
+    commandTimeoutMs: 120_000,
+  });
   onTestFinished(async () => {
     vi.useRealTimers();
     mock.timers.reset();

@@ -29,7 +29,7 @@ beforeEach(() => paceClock(server));
 
 function open(): Holdfast {
   const redis = new Redis(server.port);
-  const holdfast = new Holdfast(redis);
+  const holdfast = new Holdfast(redis, { prefix: false });
   parts.push({ redis, holdfast });
   return holdfast;
 }
@@ -128,7 +128,7 @@ test('a late poll from a waiter that was already served leaves no queue entry', 
   const name = freshName();
   const redis = new Redis(server.port);
   const held = holdBack(redis, scripts.acquire.sha);
-  const late = new Holdfast(redis);
+  const late = new Holdfast(redis, { prefix: false });
   parts.push({ redis, holdfast: late });
   const inQueue = (count: number) =>
     eventually(() => isWaitedIn(server, `holdfast:{${name}}:queue:`, count), {

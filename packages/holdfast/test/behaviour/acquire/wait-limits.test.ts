@@ -210,7 +210,7 @@ it('maxOutageMs reports a lost majority as a QuorumError', async () => {
   const nodes = servers.map(({ port }) => ioredis(port));
   const holdfast = new Holdfast(
     nodes.map(({ client }) => client),
-    LONG_TIMEOUTS,
+    { prefix: false, ...LONG_TIMEOUTS },
   );
   await holdfast.lock('job').use(() => {});
   for (const server of servers.slice(1)) server.stop();

@@ -146,8 +146,11 @@ describe('a subscriber connection that is accepted and never answered', () => {
     paceClock(server);
     const { port } = silent.address() as { port: number };
     const deaf = fromIoredis(connect(port));
-    await using holder = new Holdfast(connect(server.port));
-    await using waiters = new Holdfast(withSubscriber((events) => deaf.openSubscriber(events)));
+    await using holder = new Holdfast(connect(server.port), { prefix: false });
+    await using waiters = new Holdfast(
+      withSubscriber((events) => deaf.openSubscriber(events)),
+      { prefix: false },
+    );
     const warnings = warningsOf(waiters);
     const { firstMs, allMs } = await servedAfterRelease(holder, waiters, warnings);
     expect(firstMs).toBeLessThan(SOON_MS);
@@ -161,8 +164,8 @@ describe.each(['PUBSUB', 'PUBLISH'])('a service without %s', (command) => {
     const service = await startServer({ lines: [`rename-command ${command} ""`] });
     paceClock(service);
     try {
-      await using holder = new Holdfast(connect(service.port));
-      await using waiters = new Holdfast(connect(service.port));
+      await using holder = new Holdfast(connect(service.port), { prefix: false });
+      await using waiters = new Holdfast(connect(service.port), { prefix: false });
       const warnings = warningsOf(waiters);
       const { firstMs, allMs } = await servedAfterRelease(holder, waiters, warnings);
       expect(firstMs).toBeLessThan(SOON_MS);
@@ -181,9 +184,9 @@ test('the first waiter joins the queue before the subscriber connection is open'
     await eventually(() => mayOpen);
     return client.openSubscriber(events);
   });
-  await using holder = new Holdfast(connect(server.port));
-  await using first = new Holdfast(slow);
-  await using second = new Holdfast(connect(server.port));
+  await using holder = new Holdfast(connect(server.port), { prefix: false });
+  await using first = new Holdfast(slow, { prefix: false });
+  await using second = new Holdfast(connect(server.port), { prefix: false });
   const name = freshName();
   const lease = await holder.lock(name).acquire();
   const order: string[] = [];
@@ -200,12 +203,12 @@ test('the first waiter joins the queue before the subscriber connection is open'
 
 test('a lock reserved for a new waiter without pub/sub goes to it, although an older waiter polls for the process', async () => {
   paceClock(server);
-  await using holder = new Holdfast(connect(server.port));
+  await using holder = new Holdfast(connect(server.port), { prefix: false });
   const refusing = async () => {
     await pass(3_000);
     throw new Error('no connection for messages');
   };
-  await using unsubscribed = new Holdfast(withSubscriber(refusing));
+  await using unsubscribed = new Holdfast(withSubscriber(refusing), { prefix: false });
   const name = freshName();
   const lease = await holder.lock(name).acquire();
   const order: string[] = [];
@@ -231,8 +234,8 @@ test.each([
   'a %s granted before the subscription is ready has its full ttl, even without renewal',
   async (_, of) => {
     const deaf = withSubscriber(() => Promise.reject(new Error('no room')));
-    await using holder = new Holdfast(connect(server.port));
-    await using waiter = new Holdfast(deaf);
+    await using holder = new Holdfast(connect(server.port), { prefix: false });
+    await using waiter = new Holdfast(deaf, { prefix: false });
     const name = freshName();
     const lease = await of(holder, name).acquire();
     const waiting = of(waiter, name).acquire({ ttlMs: 60_000, renew: false });
@@ -245,7 +248,7 @@ test.each([
 );
 
 test('a lock granted after a lost first reply has its full ttl', async () => {
-  await using holder = new Holdfast(connect(server.port));
+  await using holder = new Holdfast(connect(server.port), { prefix: false });
   const name = freshName();
   const lease = await holder.lock(name).acquire();
   const client = withSubscriber(() => Promise.reject(new Error('no room')));
@@ -257,7 +260,7 @@ test('a lock granted after a lost first reply has its full ttl', async () => {
     await lease.release();
     throw new Error('Socket closed unexpectedly');
   };
-  await using waiter = new Holdfast({ ...client, send });
+  await using waiter = new Holdfast({ ...client, send }, { prefix: false });
   await using next = await waiter.lock(name).acquire({ ttlMs: 60_000, renew: false });
   expect(isLost).toBe(true);
   expect(next.remainingMs()).toBeGreaterThan(30_000);
@@ -273,8 +276,8 @@ describe.each(['lock', 'semaphore', 'read-write lock'] as const)('eight waiters 
     'are served one after the other after %s',
     async (loss) => {
       paceClock(server);
-      await using holder = new Holdfast(connect(server.port));
-      await using waiters = new Holdfast(connect(server.port));
+      await using holder = new Holdfast(connect(server.port), { prefix: false });
+      await using waiters = new Holdfast(connect(server.port), { prefix: false });
       const name = freshName();
       const lease = await taken(holder, name).acquire();
       const at: number[] = [];

@@ -63,7 +63,7 @@ describe('the client argument', () => {
     },
     { what: 'an empty list', client: [], says: /^clients: the list is empty; pass clients .* of 3 or 5/ },
   ])('$what: the error says what to pass', async ({ client, says }) => {
-    const thrown = await errorOf(() => new Holdfast(client as never));
+    const thrown = await errorOf(() => new Holdfast(client as never, { prefix: false }));
     expect(thrown).toBeInstanceOf(TypeError);
     expect(thrown.message).toMatch(says);
     expect(thrown.message).toMatch(/ioredis/);
@@ -115,7 +115,7 @@ describe('the client argument', () => {
     },
   ];
   test.each(CLOSED)('$what: every call fails immediately', async ({ client, says }) => {
-    await using holdfast = new Holdfast(await client());
+    await using holdfast = new Holdfast(await client(), { prefix: false });
     const lock = holdfast.lock(freshName());
     const calls = [
       () => lock.acquire({ waitMs: 60_000 }),
@@ -159,7 +159,7 @@ describe('the client argument', () => {
 
   test('a node-redis client that is connected after the lock was made works', async () => {
     const raw = createClient({ url: server.url });
-    await using holdfast = new Holdfast(raw);
+    await using holdfast = new Holdfast(raw, { prefix: false });
     const lock = holdfast.lock(freshName());
     await expect(lock.acquire()).rejects.toThrow(/not connected/);
     await raw.connect();

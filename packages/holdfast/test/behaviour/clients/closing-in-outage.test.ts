@@ -55,7 +55,12 @@ const OPEN: Record<string, (port: number) => Promise<Made>> = {
 
 /** Closes an instance that has a lease, a failed call and calls in flight, and then its clients. */
 async function closeInOutage(client: object | object[], outage: () => Promise<unknown>): Promise<string> {
-  const holdfast = new Holdfast(client, { commandTimeoutMs: 1_000, waitMs: 60_000, ttlMs: 60_000 });
+  const holdfast = new Holdfast(client, {
+    prefix: false,
+    commandTimeoutMs: 1_000,
+    waitMs: 60_000,
+    ttlMs: 60_000,
+  });
   holdfast.on('warning', () => {});
   // Nothing may be sent while the connections break: neither a renewal nor a first call's background work.
   await holdfast.lock('held').acquire({ renew: false });
@@ -74,7 +79,7 @@ async function closeInOutage(client: object | object[], outage: () => Promise<un
 
 /** Closes an instance with a lease while `proxy` is cut off, and waits until the lock is free again. */
 async function releaseAfterOutage(client: object, proxy: TcpProxy, server: RedisProcess): Promise<unknown> {
-  const holdfast = new Holdfast(client, { ttlMs: 600_000, commandTimeoutMs: 1_000 });
+  const holdfast = new Holdfast(client, { prefix: false, ttlMs: 600_000, commandTimeoutMs: 1_000 });
   holdfast.on('warning', () => {});
   await holdfast.lock('held').acquire({ waitMs: 60_000 });
   await noticed(client, async () => {
@@ -127,7 +132,7 @@ describe.concurrent('after holdfast.close() in an outage', () => {
         commandOptions: { timeout: 60_000 },
       });
       const redis = made.client as { incr(key: string): Promise<number> };
-      const holdfast = new Holdfast(redis, { commandTimeoutMs: 100 });
+      const holdfast = new Holdfast(redis, { prefix: false, commandTimeoutMs: 100 });
       await server.kill9();
       const own: Promise<number>[] = [];
       for (const name of ['a', 'b', 'c']) {
@@ -157,7 +162,7 @@ describe.concurrent('after holdfast.close() in an outage', () => {
       const { client, end } = await (clusters[kind] as OpenCluster)(cluster.ports);
       const [name, { server }] = [ON_SHARD[0], cluster.nodes[0] as ClusterNode];
       const admin = await connectResp(server); // ends with its server
-      const holdfast = new Holdfast(client, { ttlMs: 600_000, commandTimeoutMs: 1_000 });
+      const holdfast = new Holdfast(client, { prefix: false, ttlMs: 600_000, commandTimeoutMs: 1_000 });
       holdfast.on('warning', () => {});
       await holdfast.lock(name).acquire({ waitMs: 60_000 });
       await admin.command('CONFIG', 'SET', 'port', await freePort());

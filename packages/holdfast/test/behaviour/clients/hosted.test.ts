@@ -40,7 +40,7 @@ test('after a failover, a subscriber that two instances share moves to the new p
   const reconnectOnError = (error: Error) => error.message.includes('READONLY');
   await using other = ioredis(endpoint.port, {}, { reconnectOnError });
   await using requests = ioredis(endpoint.port, {}, { reconnectOnError });
-  await using background = new Holdfast(requests.client);
+  await using background = new Holdfast(requests.client, { prefix: false });
 
   const leader = await other.holdfast.lock('leader', { ttlMs: 600_000 }).acquire();
   const standby = background.lock('leader').use(() => 'leads', FOREVER);

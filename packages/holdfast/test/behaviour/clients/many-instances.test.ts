@@ -26,7 +26,7 @@ test.each(KINDS)(
     const held = await holder.holdfast.all(names).acquire();
     await one.holdfast.lock('warm').use(() => {});
     const before = await connections();
-    const objects = names.map((name) => ({ holdfast: new Holdfast(one.client), name }));
+    const objects = names.map((name) => ({ holdfast: new Holdfast(one.client, { prefix: false }), name }));
     const waiting = objects.map(async ({ holdfast, name }) => {
       await using its = holdfast;
       return await its.lock(name).use(() => name);
@@ -43,7 +43,7 @@ test.each(KINDS)(
 test.each(KINDS)('with %s one of them closes while the server is silent', async (kind) => {
   await using holder = await open(server.port);
   await using staying = await open(server.port, { kind });
-  const leaving = new Holdfast(staying.client, { commandTimeoutMs: 1_000 });
+  const leaving = new Holdfast(staying.client, { prefix: false, commandTimeoutMs: 1_000 });
   const name = freshName();
   const channels = async () => ((await server.command('PUBSUB', 'CHANNELS')) as string[]).length;
   const lease = await holder.holdfast.lock(name).acquire();

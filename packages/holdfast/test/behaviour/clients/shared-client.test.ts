@@ -38,7 +38,7 @@ describe.each(Object.keys(CLIENTS))('%s', (kind) => {
     'acquiring a %s inside an open MULTI fails, leaks nothing, and keeps existing leases',
     async (what) => {
       const own = await connect();
-      const holdfast = new Holdfast(own.client);
+      const holdfast = new Holdfast(own.client, { prefix: false });
       const of = (name: string) =>
         what === 'lock' ? holdfast.lock(name) : holdfast.semaphore(name, { limit: 1 });
       const name = freshName(what);
@@ -62,7 +62,7 @@ describe.each(Object.keys(CLIENTS))('%s', (kind) => {
 
   test('an unawaited release completes before the client quits, even with an empty script cache', async () => {
     const own = await connect();
-    const holdfast = new Holdfast(own.client);
+    const holdfast = new Holdfast(own.client, { prefix: false });
     const lease = await holdfast.lock(freshName()).acquire();
     await server.command('SCRIPT', 'FLUSH');
     const released = lease.release();

@@ -29,7 +29,7 @@ test.each([
   });
   await Promise.all(clients.map((client) => client.ping()));
   paceClock(...servers);
-  await using holdfast = new Holdfast(clients, { waitMs: 120, ...options });
+  await using holdfast = new Holdfast(clients, { prefix: false, waitMs: 120, ...options });
   const name = freshName();
   const lock = how === 'all()' ? holdfast.all([name, freshName()]) : holdfast.lock(name);
   await onAll('SET', name, 'cached');

@@ -10,12 +10,16 @@ const stores = {
   ioredis: async () => {
     const client = new Redis(port, '127.0.0.1');
     await client.ping();
-    return { holdfast: new Holdfast(client), end: () => client.disconnect() };
+    return { holdfast: new Holdfast(client, { prefix: false }), end: () => client.disconnect() };
   },
   'node-redis': async () => {
     const client = await createClient({ socket: { host: '127.0.0.1', port } }).connect();
     // node-redis writes every command in a setImmediate callback.
-    return { holdfast: new Holdfast(client), end: () => client.destroy(), doNotFake: ['setImmediate'] };
+    return {
+      holdfast: new Holdfast(client, { prefix: false }),
+      end: () => client.destroy(),
+      doNotFake: ['setImmediate'],
+    };
   },
 };
 

@@ -38,7 +38,7 @@ async function open(nodes: number): Promise<Holdfast> {
   });
   await Promise.all(clients.map((client) => client.ping()));
   const settings = { ttlMs: 600_000, waitMs: 600_000, commandTimeoutMs: 30_000 };
-  const holdfast = new Holdfast(nodes === 1 ? clients[0] : clients, settings);
+  const holdfast = new Holdfast(nodes === 1 ? clients[0] : clients, { prefix: false, ...settings });
   holdfast.on('warning', () => {});
   return holdfast;
 }

@@ -39,7 +39,7 @@ describeClients(Object.keys(CLIENTS) as (keyof typeof CLIENTS)[], (kind) => {
   test('batches the acquires of one tick, and renewals that are due together', async () => {
     const redis = new (Client as typeof Redis)(server.port);
     await redis.ping();
-    await using holdfast = new Holdfast(redis);
+    await using holdfast = new Holdfast(redis, { prefix: false });
     let renewed = 0;
     holdfast.on('renewed', () => renewed++);
     const writes = writesOf(redis);
@@ -63,7 +63,7 @@ describeClients(Object.keys(CLIENTS) as (keyof typeof CLIENTS)[], (kind) => {
 
   test('releases of one tick send the text of their script once', async () => {
     const redis = new (Client as typeof Redis)(server.port);
-    const holdfast = new Holdfast(redis);
+    const holdfast = new Holdfast(redis, { prefix: false });
     const names = Array.from({ length: LEASES }, (_, i) => `closing:${i}`);
     await Promise.all(names.map((name) => holdfast.lock(name).acquire()));
     const received = async () =>

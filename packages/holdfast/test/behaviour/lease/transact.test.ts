@@ -369,7 +369,10 @@ test('takes over a lease with the same identifier, whose transaction then writes
 test('needs locks on one real server, and says so before it acquires', async () => {
   await using instance = await open(server.port);
   await using nodes = several(server.port, 3);
-  await using quorum = new Holdfast(nodes.all.map(({ client }) => client));
+  await using quorum = new Holdfast(
+    nodes.all.map(({ client }) => client),
+    { prefix: false },
+  );
   const mixed = instance.holdfast.all([freshName(), instance.holdfast.semaphore(freshName(), { limit: 2 })]);
   for (const lock of [Holdfast.inMemory().lock('a'), quorum.lock('a'), quorum.all(['a', 'b']), mixed])
     await expect(increment(lock, 'key')).rejects.toThrow('transact: expected locks on one server');

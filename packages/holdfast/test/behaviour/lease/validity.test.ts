@@ -10,12 +10,12 @@ const server = serversForFile();
 const SHORT = 120_000;
 const SHORT_VALID = 119_879;
 
-async function setUp(options?: HoldfastOptions) {
+async function setUp(options?: Partial<HoldfastOptions>) {
   const clock = stoppedClock();
   return { clock, name: freshName(), ...(await controlled(server(), options)) };
 }
 
-async function holding(lockOptions?: Parameters<Holdfast['lock']>[1], options?: HoldfastOptions) {
+async function holding(lockOptions?: Parameters<Holdfast['lock']>[1], options?: Partial<HoldfastOptions>) {
   const all = await setUp(options);
   return { ...all, lease: await all.holdfast.lock(all.name, lockOptions).acquire() };
 }

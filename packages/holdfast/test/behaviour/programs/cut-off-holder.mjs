@@ -5,7 +5,7 @@ import { faults } from './faults.mjs';
 
 const [, , kind, port, name] = process.argv;
 const { client } = await connect(kind, port);
-const holdfast = new Holdfast(client, { commandTimeoutMs: 200 });
+const holdfast = new Holdfast(client, { prefix: false, commandTimeoutMs: 200 });
 const lease = await holdfast.lock(name, { ttlMs: 400 }).acquire();
 const waiting = holdfast.lock(`${name}:waited`).acquire({ waitMs: 60_000 });
 process.send('holds');

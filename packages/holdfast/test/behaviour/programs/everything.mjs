@@ -68,7 +68,7 @@ for (const name of EVENTS)
 const open = [];
 async function holdfastAs(username, password, options = {}) {
   const { client, end } = await connect(kind, port, { username, password });
-  const holdfast = new Holdfast(tapped(client), { label: 'everything', ...options });
+  const holdfast = new Holdfast(tapped(client), { prefix: false, label: 'everything', ...options });
   for (const name of EVENTS) if (name !== 'warning') holdfast.on(name, look);
   open.push({ holdfast, end });
   return { holdfast, client };
@@ -152,8 +152,10 @@ if (kind === 'ioredis') {
   const { holdfast: stranger } = await holdfastAs('user', 'wrong-password-of-the-test');
   await failing(stranger.lock('name').acquire({ waitMs: 200 }));
 }
-await failing((async () => new Holdfast(`redis://user:${secret}@127.0.0.1:${port}`))());
-await failing((async () => new Holdfast({ url: `redis://user:${secret}@127.0.0.1:${port}` }))());
+await failing((async () => new Holdfast(`redis://user:${secret}@127.0.0.1:${port}`, { prefix: false }))());
+await failing(
+  (async () => new Holdfast({ url: `redis://user:${secret}@127.0.0.1:${port}` }, { prefix: false }))(),
+);
 
 // No answer, for a renewal, a release, a wait and an acquire.
 const { holdfast: impatient } = await holdfastAs('user', secret, { commandTimeoutMs: 200 });

@@ -8,7 +8,7 @@ import { failIfLingering } from './lingering.mjs';
 
 const [, , kind, port, how] = process.argv;
 const { client, end } = await connect(kind, port);
-const holdfast = new Holdfast(client);
+const holdfast = new Holdfast(client, { prefix: false });
 const lock = holdfast.lock('finished', { waitMs: 600_000 });
 const lease = await lock.acquire();
 const waiting = lock.acquire();

@@ -5,7 +5,7 @@ import { connect } from './connect.mjs';
 
 const [, , port, name, label] = process.argv;
 const { client, end } = await connect('node-redis', port);
-const holdfast = new Holdfast(client, { label });
+const holdfast = new Holdfast(client, { prefix: false, label });
 const lease = await holdfast.lock(name).acquire();
 process.send('holds');
 await once(process, 'message');

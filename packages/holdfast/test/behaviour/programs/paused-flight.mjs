@@ -8,7 +8,7 @@ const LONG = 600_000;
 const { port, name, others, gate } = workerData;
 const client = await createClient({ url: `redis://127.0.0.1:${port}` }).connect();
 // With a longer ttl, the waiter would get only an offer.
-const holdfast = new Holdfast(client, { ttlMs: 30_000, waitMs: LONG, commandTimeoutMs: LONG });
+const holdfast = new Holdfast(client, { prefix: false, ttlMs: 30_000, waitMs: LONG, commandTimeoutMs: LONG });
 // With a command in flight, the release is collected for a batch, and reaches the client a tick later.
 const keepBusy = () => holdfast.inspect('other').then(keepBusy);
 for (let i = 0; i < 8 * others; i++) void keepBusy();

@@ -7,7 +7,7 @@ import { connect } from './connect.mjs';
 
 const [, , kind, port, name] = process.argv;
 const { client, end } = await connect(kind, port);
-const holdfast = new Holdfast(client);
+const holdfast = new Holdfast(client, { prefix: false });
 const lock = holdfast.lock(name, { ttlMs: 20_000, waitMs: 120_000 });
 
 async function join(n) {

@@ -12,7 +12,7 @@ import { connectAs } from './connect-as.mjs';
 const { title, ports, place, name, number: key, ttlMs, members, rounds } = JSON.parse(process.argv[2]);
 const { client, end } = await connectAs(title, ports);
 const number = new Redis({ host: '127.0.0.1', port: place });
-const holdfast = new Holdfast(client, { ttlMs, waitMs: 120_000 });
+const holdfast = new Holdfast(client, { prefix: false, ttlMs, waitMs: 120_000 });
 const lock = holdfast.readWrite(name);
 const seen = { added: 0, read: 0, upgraded: 0, downgraded: 0, faults: [] };
 

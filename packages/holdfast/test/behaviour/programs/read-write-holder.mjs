@@ -4,7 +4,7 @@ import { connectAs } from './connect-as.mjs';
 
 const { title, ports, name, side, ttlMs, upgrades } = JSON.parse(process.argv[2]);
 const { client } = await connectAs(title, ports);
-const holdfast = new Holdfast(client, { label: 'to be killed' });
+const holdfast = new Holdfast(client, { prefix: false, label: 'to be killed' });
 const acquiring = holdfast.readWrite(name, { ttlMs })[side].acquire({ waitMs: 600_000 });
 process.send('asked');
 const lease = await acquiring;

@@ -23,7 +23,7 @@ const server = new MemoryServer();
 async function open() {
   const options = { ttlMs: LONG_MS, waitMs: LONG_MS, commandTimeoutMs: 30_000 };
   if (port === undefined) return Holdfast.inMemory({ ...options, server });
-  return new Holdfast((await connect('ioredis', port)).client, options);
+  return new Holdfast((await connect('ioredis', port)).client, { prefix: false, ...options });
 }
 const [here, there] = [await open(), await open()];
 for (const one of [here, there]) one.on('warning', () => {});

@@ -8,7 +8,7 @@ import { Redis } from 'ioredis';
 
 const { redisPorts, port, options } = JSON.parse(process.argv[2]);
 const clients = redisPorts.map((port) => new Redis({ host: '127.0.0.1', port }).on('error', () => {}));
-const holdfast = new Holdfast(clients.length > 1 ? clients : clients[0], options);
+const holdfast = new Holdfast(clients.length > 1 ? clients : clients[0], { prefix: false, ...options });
 const exporter = new PrometheusExporter({ host: '127.0.0.1', port, preventServerStart: true });
 instrument(holdfast, { meterProvider: new MeterProvider({ readers: [exporter] }) });
 

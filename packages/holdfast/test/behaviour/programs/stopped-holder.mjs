@@ -4,7 +4,7 @@ import { connect } from './connect.mjs';
 
 const [, , port, name, ttlMs] = process.argv;
 const { client, end } = await connect('ioredis', port);
-const holdfast = new Holdfast(client);
+const holdfast = new Holdfast(client, { prefix: false });
 holdfast.on('renewed', () => process.send('renewed'));
 const lease = await holdfast.lock(name, { ttlMs: Number(ttlMs) }).acquire();
 process.send({ token: lease.fencingToken });

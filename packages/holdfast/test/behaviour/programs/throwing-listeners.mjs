@@ -17,7 +17,7 @@ const throws = () => {
   throw new Error('of a listener');
 };
 const { client, end } = await connect('ioredis', port);
-const holdfast = new Holdfast(client);
+const holdfast = new Holdfast(client, { prefix: false });
 for (const name of ['acquired', 'waited', 'handedOff', 'renewed', 'lost', 'released', 'warning']) {
   holdfast.on(name, throws);
   subscribe(`holdfast:${name}`, throws);

@@ -4,7 +4,7 @@ import { connect } from './connect.mjs';
 
 const [, , port, name, ttlMs, count] = process.argv;
 const { client } = await connect('ioredis', port);
-const lock = new Holdfast(client).lock(name, { ttlMs: Number(ttlMs), waitMs: 600_000 });
+const lock = new Holdfast(client, { prefix: false }).lock(name, { ttlMs: Number(ttlMs), waitMs: 600_000 });
 const first = lock.acquire();
 for (let i = 1; i < Number(count); i++) lock.acquire().catch(() => {});
 process.send('asked');

@@ -9,7 +9,7 @@ import { faults } from './faults.mjs';
 const [, , port, name] = process.argv;
 const log = [];
 const { client, quit } = await connect('ioredis', port);
-const holdfast = new Holdfast(client);
+const holdfast = new Holdfast(client, { prefix: false });
 const lease = await holdfast.lock(name, { ttlMs: 1_500 }).acquire();
 holdfast.on('renewed', () => {
   log.push('renewed');

@@ -14,7 +14,7 @@ test('forceRelease and deadlock notes read from the master', async () => {
   await eventually(() => client.nodes('slave').length > 0);
   await cluster.nodes[1]?.server.command('CLIENT', 'PAUSE', 600_000, 'WRITE');
 
-  await using holdfast = new Holdfast(client, { ttlMs: 600_000, commandTimeoutMs: 30_000 });
+  await using holdfast = new Holdfast(client, { prefix: false, ttlMs: 600_000, commandTimeoutMs: 30_000 });
   await holdfast.lock('job').acquire();
   expect(await client.get('job')).toBeNull();
   expect(await holdfast.lock('job').forceRelease()).toBe('released');

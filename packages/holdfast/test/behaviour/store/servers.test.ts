@@ -125,7 +125,7 @@ test('a server that became a replica: the error names the option that makes the 
   paceClock(replica);
   const client = new Redis({ port: replica.port, host: '127.0.0.1' });
   try {
-    await using holdfast = new Holdfast(client, { commandTimeoutMs: 200 });
+    await using holdfast = new Holdfast(client, { prefix: false, commandTimeoutMs: 200 });
     await expect(holdfast.lock(freshName()).tryAcquire()).rejects.toMatchObject({
       reply: 'READONLY',
       message: expect.stringContaining('reconnectOnError'),

@@ -14,8 +14,8 @@ export interface ClusterPeer extends AsyncDisposable {
   readonly warnings: readonly string[];
 }
 
-export function peerOn({ client, end }: Made, options: HoldfastOptions = {}): ClusterPeer {
-  const holdfast = new Holdfast(client, { ...PATIENT, ...options });
+export function peerOn({ client, end }: Made, options: Partial<HoldfastOptions> = {}): ClusterPeer {
+  const holdfast = new Holdfast(client, { prefix: false, ...PATIENT, ...options });
   const warnings: string[] = [];
   holdfast.on('warning', ({ code, message }) => warnings.push(`${code}: ${message}`));
   return { holdfast, client, warnings, [Symbol.asyncDispose]: () => holdfast.close().then(end) };
@@ -24,7 +24,7 @@ export function peerOn({ client, end }: Made, options: HoldfastOptions = {}): Cl
 export async function openCluster(
   kind: string,
   ports: readonly number[],
-  options?: HoldfastOptions,
+  options?: Partial<HoldfastOptions>,
 ): Promise<ClusterPeer> {
   const make = clusters[kind];
   if (make === undefined) throw new Error(`unknown client ${kind}`);

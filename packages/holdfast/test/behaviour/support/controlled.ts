@@ -99,11 +99,17 @@ async function connect({ port }: RedisProcess) {
 export type Wire = Awaited<ReturnType<typeof connect>>;
 
 /** An instance on one server or on a quorum, which is closed when the test ends. */
-export async function controlled(on: RedisProcess | RedisProcess[], options?: HoldfastOptions) {
+export async function controlled(on: RedisProcess | RedisProcess[], options?: Partial<HoldfastOptions>) {
   const wires = await Promise.all([on].flat().map(connect));
   const wire = wires[0] as Wire;
   const clients = Array.isArray(on) ? wires.map(({ client }) => client) : wire.client;
-  const holdfast = new Holdfast(clients, { ttlMs: TTL, waitMs: 10 * TTL, commandTimeoutMs: TTL, ...options });
+  const holdfast = new Holdfast(clients, {
+    prefix: false,
+    ttlMs: TTL,
+    waitMs: 10 * TTL,
+    commandTimeoutMs: TTL,
+    ...options,
+  });
   holdfast.on('warning', () => {});
   onTestFinished(async () => {
     for (const one of wires) one.stopHolding();

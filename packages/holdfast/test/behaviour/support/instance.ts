@@ -24,7 +24,7 @@ export async function open(
     kind = 'ioredis 6',
     client = {},
     ...options
-  }: HoldfastOptions & { kind?: ClientName; client?: object } = {},
+  }: Partial<HoldfastOptions> & { kind?: ClientName; client?: object } = {},
 ): Promise<Instance> {
   const address = typeof where === 'number' ? { port: where } : where;
   return instanceOf(await clients[kind](address, client), { ...PATIENT, ...options });
@@ -32,9 +32,9 @@ export async function open(
 
 export function instanceOf<Client extends object>(
   { client, end }: { readonly client: Client; end(): unknown },
-  options?: HoldfastOptions,
+  options?: Partial<HoldfastOptions>,
 ): Instance<Client> {
-  const holdfast = new Holdfast(client, options);
+  const holdfast = new Holdfast(client, { prefix: false, ...options });
   const endClient = async () => void (await end());
   return {
     holdfast,
@@ -50,7 +50,7 @@ export function instanceOf<Client extends object>(
 /** Does not wait for the server, which may be unresponsive or down. */
 export function ioredis(
   port: number,
-  options?: HoldfastOptions,
+  options?: Partial<HoldfastOptions>,
   clientOptions: Omit<RedisOptions, 'replyMapping'> = {},
 ): Instance<Redis> {
   const client = new Redis({ host: '127.0.0.1', port, ...clientOptions });
@@ -58,14 +58,18 @@ export function ioredis(
   return instanceOf({ client, end: () => client.disconnect() }, options);
 }
 
-function ioredis5(port: number, options?: HoldfastOptions): Instance<Redis5> {
+function ioredis5(port: number, options?: Partial<HoldfastOptions>): Instance<Redis5> {
   const client = new Redis5({ host: '127.0.0.1', port });
   client.on('error', () => {});
   return instanceOf({ client, end: () => client.disconnect() }, options);
 }
 
 /** Does not wait for the server, which may be unresponsive or down. */
-export function nodeRedis(port: number, options?: HoldfastOptions, clientOptions: RedisClientOptions = {}) {
+export function nodeRedis(
+  port: number,
+  options?: Partial<HoldfastOptions>,
+  clientOptions: RedisClientOptions = {},
+) {
   const socket = reusingClientClass({ host: '127.0.0.1', port });
   const client = createClient({ socket, ...clientOptions });
   client.on('error', () => {});
@@ -74,7 +78,7 @@ export function nodeRedis(port: number, options?: HoldfastOptions, clientOptions
   return instanceOf({ client, end: () => client.isOpen && client.destroy() }, options);
 }
 
-async function viaGlide(port: number, options?: HoldfastOptions): Promise<Instance> {
+async function viaGlide(port: number, options?: Partial<HoldfastOptions>): Promise<Instance> {
   // Its default timeout of 250 ms would fire before any late reply arrives.
   const patient = { lazyConnect: true, requestTimeout: 5_000 };
   return instanceOf(await clients.GLIDE({ port }, patient), options);
@@ -86,7 +90,7 @@ async function viaGlide(port: number, options?: HoldfastOptions): Promise<Instan
  */
 export const UNCONNECTED: readonly {
   readonly name: string;
-  open(port: number, options?: HoldfastOptions): Instance | Promise<Instance>;
+  open(port: number, options?: Partial<HoldfastOptions>): Instance | Promise<Instance>;
 }[] = [
   { name: 'ioredis', open: ioredis },
   { name: 'ioredis 5', open: ioredis5 },

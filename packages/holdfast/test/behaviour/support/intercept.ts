@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { type Command, fromIoredis, type HoldfastOptions } from '../../../src/index.ts';
 import { instanceOf } from './instance.ts';
 
-export function intercepted(port: number, options?: HoldfastOptions) {
+export function intercepted(port: number, options?: Partial<HoldfastOptions>) {
   const redis = new Redis({ host: '127.0.0.1', port }).on('error', () => {});
   const real = fromIoredis(redis);
   const wire = {

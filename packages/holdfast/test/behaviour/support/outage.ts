@@ -85,6 +85,9 @@ export async function breakable(connect: Connect) {
 }
 
 /** An instance whose commands time out soon. Its acquires are retried for long. */
-export function impatient(client: object, options?: HoldfastOptions): Holdfast {
-  return new Holdfast(client, { ...PATIENT, commandTimeoutMs: 500, ...options }).on('warning', () => {});
+export function impatient(client: object, options?: Partial<HoldfastOptions>): Holdfast {
+  return new Holdfast(client, { prefix: false, ...PATIENT, commandTimeoutMs: 500, ...options }).on(
+    'warning',
+    () => {},
+  );
 }

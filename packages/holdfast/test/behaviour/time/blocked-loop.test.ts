@@ -54,7 +54,7 @@ it('so does a first call over a quorum', async () => {
   const options = { commandTimeoutMs: TIMEOUT_MS, ttlMs: 60_000 };
   const holdfast = new Holdfast(
     made.map(({ client }) => client),
-    options,
+    { prefix: false, ...options },
   );
   try {
     for (const proxy of proxies) proxy.delay({ upMs: 15, downMs: 15 });

@@ -29,7 +29,7 @@ async function asProgram(code: string): Promise<string> {
     import { createRequire } from 'node:module';
     import { Holdfast } from 'holdfast';
     import { Redis } from 'ioredis';
-    const holdfast = new Holdfast(new Redis(process.env.REDIS_URL), { ttlMs: 600_000, waitMs: 45_000 });
+    const holdfast = new Holdfast(new Redis(process.env.REDIS_URL), { prefix: false, ttlMs: 600_000, waitMs: 45_000 });
     ${withoutTypes(code).replace('limit: 3', 'limit: 1')}
     const { getRequestListener } = createRequire(${JSON.stringify(`${adapter}/`)})('@hono/node-server');
     const server = createServer(app.fetch ? getRequestListener(app.fetch) : app);

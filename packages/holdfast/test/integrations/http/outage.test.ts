@@ -111,7 +111,7 @@ it('a pool without an offline queue reports an outage only while it lasts', {
   const pool = createClientPool({ url: server.url, disableOfflineQueue: true }).on('error', () => {});
   await pool.connect();
   onTestFinished(() => pool.destroy());
-  await using holdfast = new Holdfast(pool, { commandTimeoutMs: 500 });
+  await using holdfast = new Holdfast(pool, { prefix: false, commandTimeoutMs: 500 });
   const lock = holdfast.lock('cart', { maxWaiters: 1, ttlMs: 600, waitMs: 2_500 });
   const burst = () => Promise.allSettled([lock.use(() => {}), lock.use(() => {})]);
   const refusal = () => lock.acquire().catch((error) => [error.name, error.cause]);
@@ -152,7 +152,7 @@ it('a quorum is busy while a majority is up, and a 503 without one', {
   await using c = await startServer();
   const nodes = [ioredis(a.port), ioredis(b.port), ioredis(c.port)] as const;
   const clients = nodes.map(({ client }) => client);
-  const holdfast = new Holdfast(clients, PATIENT);
+  const holdfast = new Holdfast(clients, { prefix: false, ...PATIENT });
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node[Symbol.asyncDispose]()));
     await holdfast.close();

@@ -56,7 +56,14 @@ Module({
   imports: [
     BullModule.forRoot({ connection }),
     BullModule.registerQueue({ name: 'payments' }),
-    HoldfastModule.forRoot({ client, drainMs, ttlMs: LONG, waitMs: LONG, commandTimeoutMs: 10_000 }),
+    HoldfastModule.forRoot({
+      prefix: false,
+      client,
+      drainMs,
+      ttlMs: LONG,
+      waitMs: LONG,
+      commandTimeoutMs: 10_000,
+    }),
   ],
   providers: [Payments, { provide: 'resources', useValue: resources }],
 })(App);

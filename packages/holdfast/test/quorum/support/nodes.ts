@@ -31,7 +31,7 @@ export interface Peer extends AsyncDisposable {
   drain(): Promise<void>;
 }
 
-export interface PeerOptions extends HoldfastOptions {
+export interface PeerOptions extends Partial<HoldfastOptions> {
   readonly kind?: ClientName;
   /** Further options for ioredis. */
   readonly client?: object;
@@ -60,7 +60,7 @@ export async function openQuorum(
   const made = await Promise.all(addresses.map((address) => clients[kind](address, optionsFor(address))));
   const holdfast = new Holdfast(
     made.map(({ client }) => client),
-    { ...PATIENT, ...options },
+    { prefix: false, ...PATIENT, ...options },
   );
   return {
     holdfast,

@@ -12,7 +12,7 @@ interface Setup extends AsyncDisposable {
 export async function startRedis(prefix?: string, keyPrefix = ''): Promise<Setup> {
   const server = await startServer();
   const redis = new Redis(server.url, { keyPrefix });
-  const holdfast = new Holdfast(redis, { prefix, ttlMs: 600_000, waitMs: 600_000 });
+  const holdfast = new Holdfast(redis, { prefix: prefix ?? false, ttlMs: 600_000, waitMs: 600_000 });
   const dispose = async () => {
     await holdfast.close();
     redis.disconnect();
