@@ -4,6 +4,7 @@
  * the client add its key prefix, and to check their Cluster slots. Positions count from 0, after the
  * command's name.
  */
+import { ARITIES } from './command-arity.ts';
 
 /**
  * A user's command, validated and converted to strings. Without a `layout`, its words are the `keys` followed
@@ -99,16 +100,21 @@ export function keysOf(command: Guarded): readonly string[] {
   return isKey ? [...keys, ...args.filter((_, i) => isKey(keys.length + i))] : keys;
 }
 
-/** For a command in the table: `k` for each word after its name that is a key, and `a` for any other. */
+/**
+ * For a usual command: `k` for each word after its name that is a key, and `a` for any other. If all keys are
+ * in front, the `a`s may be left out.
+ */
 export function knownLayout(command: Guarded): string | undefined {
   const isKey = keyTestOf(command);
-  if (isKey === undefined) return undefined;
+  if (isKey === undefined) return ARITIES.has(command.command.toUpperCase()) ? 'k' : undefined;
   const length = command.keys.length + command.args.length;
   return Array.from({ length }, (_, i) => (isKey(i) ? 'k' : 'a')).join('');
 }
 
 /** Moves every key to `keys`, so that it is declared to the server and gets the client's prefix. */
-export function withLayout({ command, keys, args }: Guarded, layout: string): Guarded {
+export function withLayout(given: Guarded, layout: string): Guarded {
+  const { command, keys, args } = given;
+  if (layout === 'k' && keys.length === 1) return given;
   const words = [...keys, ...args];
   const parts = {
     command,

@@ -19,7 +19,6 @@
 local leasesText, callNumber, callRole = ARGV[1], ARGV[2], ARGV[3]
 
 --! transaction/check-leases
---! transaction/read-commands
 --! transaction/run-commands
 --! transaction/append-results
 --! transaction/run-reads
@@ -35,10 +34,9 @@ for i, lease in ipairs(leases) do
 end
 if gone then return gone end
 
--- Check all of a transaction's writes before any of them runs. `refusal` is the error reply if one fails the
--- check.
+-- Check all writes before any of them runs. `refusal` is the error reply if one fails the check.
 local refusal, commands, afterWrites
-if role == 'writes' then refusal, commands, afterWrites = admitWrites(KEYS, 2 * count + 1, ARGV, 4, KEYS[count]) end
+if role ~= 'reads' then refusal, commands, afterWrites = admitWrites(KEYS, 2 * count + 1, ARGV, 4, KEYS[count]) end
 if refusal then return refusal end
 
 -- Record the call. A server that is out of memory refuses only the first write of a script, so this comes
@@ -49,7 +47,6 @@ end
 
 -- Run the commands.
 if role == 'reads' then return runReads(KEYS, 2 * count + 1, ARGV, 4, 'done') end
-commands = commands or readCommands(KEYS, 2 * count + 1, ARGV, 4)
 runCommands(commands)
 if afterWrites then afterWrites() end
 return appendResults({ 'done' }, commands, role == 'writes')

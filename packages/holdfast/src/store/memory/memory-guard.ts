@@ -6,8 +6,8 @@
  */
 
 import { ServerRefusedError } from '../../errors.ts';
-import { keysOf } from '../../protocol/command-keys.ts';
-import type { Guarded } from '../../protocol/guard.ts';
+import { keysOf, knownLayout } from '../../protocol/command-keys.ts';
+import { type Guarded, withoutClientPrefix } from '../../protocol/guard.ts';
 import { type KeyRules, mainKey } from '../../protocol/keys.ts';
 import { markNothingWritten } from '../../protocol/nothing-written.ts';
 import { monotonicClock } from '../../util/clock.ts';
@@ -37,8 +37,6 @@ export class MemoryGuard implements StoredGuard {
     private readonly rules: KeyRules,
   ) {}
 
-  assertReachable(): void {}
-
   assertAccepted(name: string, writes: readonly Guarded[]): void {
     // There is no server to ask about unusual commands, hence the empty answer. `run` checks them with the
     // mock.
@@ -51,8 +49,18 @@ export class MemoryGuard implements StoredGuard {
    */
   forTransaction(names: readonly string[], commands: readonly Guarded[]): readonly Guarded[] {
     const locks = names.map((name) => mainKey(name, this.rules));
-    assertNoLockAmong(commands.flatMap(keysOf), locks);
+    assertNoLockAmong('transact', commands.flatMap(keysOf), locks);
     return commands;
+  }
+
+  forGuard(name: string, commands: readonly Guarded[]): readonly Guarded[] {
+    const { keyPrefix } = this.data;
+    const sent = commands.map((command) => {
+      const layout = knownLayout(command);
+      return keyPrefix && layout !== undefined ? withoutClientPrefix(command, layout, keyPrefix) : command;
+    });
+    assertNoLockAmong('guard', sent.flatMap(keysOf), [mainKey(name, this.rules)]);
+    return sent;
   }
 
   async run(

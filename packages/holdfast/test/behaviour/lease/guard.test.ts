@@ -60,7 +60,7 @@ describeClients(Object.keys(clients) as ClientName[], (kind) => {
       .guard([
         ['INCR', list],
         ['SET', key, 'done'],
-        ['NOSUCH', key],
+        ['INCR', key],
       ])
       .catch((e: unknown) => e);
     expect(error).toBeInstanceOf(GuardedWriteError);

@@ -1,4 +1,4 @@
--- Checks the writes of a transaction before the first of them runs, for commit.lua and guard.lua. Redis
+-- Checks the writes of a transaction or of `lease.guard()` before the first of them runs. Redis
 -- cannot roll a script back, so a command that is refused half-way would leave the earlier writes applied.
 --! transaction/read-commands
 --! transaction/expired-keys
@@ -17,7 +17,7 @@ local function checkPermission(command, ownKey)
   return pcall(redis.acl_check_cmd, unpack(command))
 end
 
--- Parses the writes of a transaction, which begin at `keys[key]` and `args[arg]`, and makes the checks that
+-- Parses the writes, which begin at `keys[key]` and `args[arg]`, and makes the checks that
 -- only the server can make: whether it knows each command, and allows it for this user (Redis 7.0 or later),
 -- and whether a key has expired. Returns an error reply; or nil, the commands, and the function to call after
 -- them, if any.
