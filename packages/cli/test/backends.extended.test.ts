@@ -4,14 +4,16 @@ import { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
 import {
   hasTwemproxy,
+  isInstalled,
   listServers,
   startCluster,
   startClusterProxy,
+  startHaproxy,
+  startKvrocks,
   startReplica,
   startServer,
   startTwemproxy,
 } from '../../testkit/src/index.ts';
-import { isInstalled, startHaproxy, startKvrocks } from './support/backends.ts';
 import { run } from './support/cli.ts';
 import { doctor } from './support/doctor.ts';
 

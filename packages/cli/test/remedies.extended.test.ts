@@ -9,13 +9,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   canShiftClock,
   eventually,
+  isInstalled,
   type RedisProcess,
   startCluster,
   startProxy,
   startReplica,
   startServer,
 } from '../../testkit/src/index.ts';
-import { isInstalled } from './support/backends.ts';
 import { run } from './support/cli.ts';
 import { addressOf, instanceIn, NAMES, takeOver, urlOf } from './support/cluster.ts';
 import { doctor } from './support/doctor.ts';

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { isInstalled } from '../support/backends.ts';
+import { isInstalled } from '../../../testkit/src/index.ts';
 import { PROGRAM } from '../support/cli.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/operations/operating.md', import.meta.url), 'utf8');

@@ -3,11 +3,12 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connectResp, eventually, freePort } from '../../../testkit/src/index.ts';
-import { dyingWithParent, exitOf, removeFolder, track, trackFolder } from '../../../testkit/src/processes.ts';
-import { onPath } from '../../../testkit/src/server-binary.ts';
+import { dyingWithParent, exitOf, removeFolder, track, trackFolder } from './processes.ts';
+import { connectResp } from './resp.ts';
+import { onPath } from './server-binary.ts';
+import { eventually, freePort } from './wait.ts';
 
-interface Backend extends AsyncDisposable {
+export interface Backend extends AsyncDisposable {
   readonly url: string;
   readonly port: number;
 }
