@@ -110,6 +110,17 @@ if (HOLDFAST_SEED === undefined)
     });
   });
 
+if (HOLDFAST_SEED === undefined)
+  test('overtaken requests reveal a late copy of all() that replaces a held lock', async () => {
+    const control = ['acquireAll', 'if mine > 0 then', 'if false then'] as const;
+    const isReplaced = (text: string) => text.includes(LATE_DEADLINE) || text.includes('too early');
+    expect(
+      await violationsWith('set that releases a lock early', control, isReplaced, {
+        overtaking: 'reconnect',
+      }),
+    ).not.toEqual([]);
+  });
+
 /** How many fixed seeds each kind of run gets. A quorum costs several times as much as one server. */
 function seedsOf(kind: Kind): Record<'usual' | 'outages' | 'overtaking', number> {
   const { servers, ways }: Contest = CONTESTS[kind];
@@ -137,6 +148,7 @@ async function violationsWith(
   kind: Kind,
   [script, right, wrong]: Contest['control'],
   counts: (violation: string) => boolean,
+  variant: Variant = {},
 ): Promise<string[]> {
   expect(scripts[script].body, `the text to replace in ${script}`).toContain(right);
   let replaced = false;
@@ -146,7 +158,7 @@ async function violationsWith(
   };
   const found: string[] = [];
   for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
-    found.push(...(await simulate(seed, kind, libraries, { edit })).violations.filter(counts));
+    found.push(...(await simulate(seed, kind, libraries, { ...variant, edit })).violations.filter(counts));
   expect(replaced, 'a wrong script ran').toBe(true);
   return found;
 }
