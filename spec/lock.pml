@@ -10,7 +10,6 @@
    token; each grant's token is greater than that of every grant before it (with RESTARTS: than that of every grant that
    completed before this one was requested); no invalid end state (nobody waits forever).
 
-   -DPAIR=1      a request may take the fast path: SET NX GET and ZADD XX GT CH, two steps, then the script unless both succeed
    -DCRASH=1     a holder may die
    -DRESTARTS=n  the server restarts without its data (then two may hold: not asserted)
    Deliberately broken:
@@ -20,8 +19,6 @@
    -DFROMREPLY=1 validity counts from the reply instead of from before the request
    -DLATE=1      a grant that outlived its own lease is used
    -DBYHOLDER=1  … is released by holderId instead of by token
-   -DBLIND=1     the fast path succeeds although its ZADD did not raise the fence
-   -DSWAPPED=1   the fast path's two commands in the other order
    -DCOUNTER=1   token = last + 1, without the clock
    -DBACK=1      the server's clock steps back in a restart that loses the data (documented as not covered)
    Not modelled: the queue (queue), aborts of a try (like BYHOLDER, but nothing follows), drift, failover. */
@@ -30,9 +27,6 @@
 #endif
 #ifndef ASKS
 #define ASKS 2
-#endif
-#ifndef PAIR
-#define PAIR 0
 #endif
 #ifndef CRASH
 #define CRASH 0
@@ -57,12 +51,6 @@
 #endif
 #ifndef BYHOLDER
 #define BYHOLDER 0
-#endif
-#ifndef BLIND
-#define BLIND 0
-#endif
-#ifndef SWAPPED
-#define SWAPPED 0
 #endif
 #ifndef COUNTER
 #define COUNTER 0
@@ -123,7 +111,7 @@ end: do
 
 active [ACQUIRES] proctype acquire() {
   byte me = _pid - 1; byte asks = ASKS; byte token; byte floor; byte c; byte n;
-  bool set_; bool raised; bool may = true;
+  bool set_; bool may = true;
 ask:
   atomic {
     if
@@ -133,24 +121,6 @@ ask:
     fi;
     left[me] = TTL; floor = done; us++
   };
-#if PAIR
-  if
-  :: select (token : 1 .. us);                         /* the stamp: any lower bound of the server's clock */
-#if SWAPPED
-     atomic { raised = (fence != 0 && token > fence); fence = (raised -> token : fence) };
-#endif
-     atomic { set_ = free(); if :: set_ -> set(token) :: else fi };
-#if !SWAPPED
-     atomic { raised = (fence != 0 && token > fence); fence = (raised -> token : fence) };
-#endif
-     if
-     :: set_ && (raised || BLIND) -> set_ = false; raised = false; goto answered
-     :: set_ && !(raised || BLIND) -> set_ = false; raised = false
-     :: !set_ -> raised = false; token = 0; left[me] = 0; goto ask   /* busy */
-     fi
-  :: skip
-  fi;
-#endif
   d_step {                                             /* acquire.lua */
     if
     :: free() || mine() ->
@@ -163,7 +133,6 @@ ask:
   :: token == 0 -> left[me] = 0; goto ask              /* busy */
   :: else
   fi;
-answered:
   if
   :: d_step { left[me] > 0 || LATE || FROMREPLY ->
        left[me] = (FROMREPLY || left[me] == 0 -> TTL : left[me]);

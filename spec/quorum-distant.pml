@@ -5,13 +5,13 @@
 
    Deliberately broken:
    -DRESERVE=0   a stale vote does not reserve the lock
-   -DQUEUED=0    the reservation leaves the fence open to the plain ZADD of an earlier version
+   -DOWNFENCE=0  the reservation stores no own fence, so other names of its group raise the shared one
    Not modelled: a reservation that expires before the retry arrives; safety (quorum-fence, quorum-lock). */
 #ifndef RESERVE
 #define RESERVE 1
 #endif
-#ifndef QUEUED
-#define QUEUED 1
+#ifndef OWNFENCE
+#define OWNFENCE 1
 #endif
 #define NODES 3
 #define FENCES 5
@@ -24,7 +24,7 @@ active [NODES] proctype near() {
 end: do
   :: d_step { key[_pid] == 0 && fence[_pid] < FENCES -> key[_pid] = NEAR; fence[_pid]++ }
   :: d_step { key[_pid] == NEAR -> key[_pid] = 0 }
-  :: d_step { !QUEUED && fence[_pid] < FENCES -> fence[_pid]++ }
+  :: d_step { !OWNFENCE && fence[_pid] < FENCES -> fence[_pid]++ }
   od
 }
 

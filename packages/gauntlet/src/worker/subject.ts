@@ -36,8 +36,7 @@ export interface Settings {
 }
 
 interface CoolingSettings extends Settings {
-  /** Left out instead of 0, since the semaphores of released versions reject the option. */
-  readonly cooldownMs?: number;
+  readonly cooldownMs: number;
 }
 
 export function libraryLock(holdfast: Holdfast, settings: CoolingSettings): Lockable {
