@@ -159,7 +159,7 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     await lease.release();
     await eventually(async () => !(await allKeys(server)).some(isNote));
     // The lease, its upgrade and its attempts leave nothing behind.
-    expect(await server.command('ZRANGE', lock.name, '0', '-1')).toEqual(['#last', '#token', '#weight']);
+    expect(await server.command('ZRANGE', lock.name, '0', '-1')).toEqual(['#last', '#weight']);
     expect(await server.command('EXISTS', `holdfast:{${lock.name}}:turns:`)).toBe(0);
   });
 
