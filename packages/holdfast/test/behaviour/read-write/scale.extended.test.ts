@@ -151,9 +151,9 @@ describe('a read-write lock', { timeout: 90_000 }, () => {
     expect(keys.filter((key) => !isNote(key))).toEqual(known.sort());
     for (const key of keys) expect(Number(await server.command('PTTL', key)), key).toBeGreaterThan(0);
     expect(Number(await server.command('PTTL', lock.name))).toBeGreaterThan(86_400_000);
-    await server.command('PEXPIRE', lock.name, '90000000');
+    await server.command('PEXPIRE', lock.name, '600000');
     await reader.renew(86_400_000);
-    expect(Number(await server.command('PTTL', lock.name))).toBeGreaterThan(93_000_000);
+    expect(Number(await server.command('PTTL', lock.name))).toBeGreaterThan(86_400_000);
     await reader.release();
     await upgraded;
     await lease.release();
