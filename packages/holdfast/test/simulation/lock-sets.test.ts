@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { AllPart, Holdfast } from '../../src/index.ts';
 import { REPLY_GRACE_MS } from '../../src/util/deadline.ts';
 import { inVirtualTime, sleep } from './distant.ts';
+import { inMemory } from './in-memory.ts';
 
 const namesOf = (count: number) => Array.from({ length: count }, (_, i) => `row:${1_000 + i}`);
 const hold = (holdfast: Holdfast, parts: AllPart[], ms: number) =>
@@ -175,3 +176,28 @@ describe('callers that have waited in the process for a set with a semaphore', (
     expect((await outcomesIf(false)).slice(1)).toContain('ConnectionError');
   });
 });
+
+test.each(['job', 'task'])(
+  'sets of a pool and a %s that give way do not keep swapping their orders',
+  (lock) =>
+    inMemory(async (open) => {
+      const waits: number[] = [];
+      const repeat = async (count: number, call: () => Promise<unknown>) => {
+        for (let i = 0; i < count; i++) await call();
+      };
+      const work = () => sleep(3);
+      const callers = [open({ waitMs: 600_000 }), open({ waitMs: 600_000 })].flatMap((holdfast) => {
+        const pool = holdfast.semaphore('pool', { limit: 2 });
+        const set = async () => {
+          const startedAt = performance.now();
+          await holdfast.all([pool, lock]).use(work);
+          waits.push(performance.now() - startedAt);
+        };
+        const nested = () => pool.use(() => holdfast.lock(lock).use(work));
+        return [repeat(8, set), repeat(8, set), repeat(8, set), repeat(16, nested)];
+      });
+      await Promise.all(callers);
+      // A deadlock takes 20 ms to find. A set that is pushed back into its first order meets dozens of them.
+      expect(Math.max(...waits)).toBeLessThan(400);
+    }),
+);
