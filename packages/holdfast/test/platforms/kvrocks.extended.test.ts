@@ -18,7 +18,11 @@ const set: Of = (holdfast, name) => holdfast.all([name, `${name}:2`]);
 const mixedSet: Of = (holdfast, name) => holdfast.all([name, holdfast.semaphore(`${name}:2`, { limit: 1 })]);
 
 /** Each of these admits one holder. */
-const EXCLUSIVE = [...PRIMITIVES, { kind: 'set', of: set }, { kind: 'set with a semaphore', of: mixedSet }];
+const EXCLUSIVE: readonly { readonly kind: string; readonly of: Of }[] = [
+  ...PRIMITIVES,
+  { kind: 'set', of: set },
+  { kind: 'set with a semaphore', of: mixedSet },
+];
 
 const times = <T>(count: number, call: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length: count }, (_, i) => call(i)));
