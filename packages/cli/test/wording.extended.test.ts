@@ -26,6 +26,14 @@ test('options become flags, except inside a name', () => {
   );
 });
 
+test('a lost lease names the TTL with its unit, and gives no advice about the event loop', () => {
+  const why =
+    'the event loop was blocked, or the process paused, for at least 900 ms, so split up synchronous work or raise ttlMs';
+  expect(inCliTerms(`it expired (ttlMs: 500); ${why}`)).toBe(
+    'it expired (--ttl 500ms); the process was paused for at least 900 ms, so raise --ttl',
+  );
+});
+
 test('limit does not suggest a flag that only run has', async () => {
   await run(server.url, ['run', 'job', '--at-least', '1h', '--', 'true']);
   expect(await run(server.url, ['limit', 'job', '3'])).toMatchObject({

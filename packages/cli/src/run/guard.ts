@@ -10,18 +10,22 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Reads the process group ID, then replies to each line until EOF. */
+/**
+ * Reads the process group ID, and then requests until EOF: `hurry`, or a ping. The delay is a single sleep,
+ * since many short ones would add up to more than the cooldown. A subshell ends it early, by terminating the
+ * guard's own process group, once the command's has gone.
+ */
 const SCRIPT = `read -r group || exit 0
-while read -r request; do echo here; done
+seconds=$1
+while read -r request; do
+  if [ "$request" = hurry ]; then seconds=0; else echo here; fi
+done
 kill -TERM -"$group" 2>/dev/null || exit 0
 kill -CONT -"$group" 2>/dev/null
-left=$1
-while [ "$left" -gt 0 ]; do
-  sleep 1
-  kill -0 -"$group" 2>/dev/null || exit 0
-  left=$((left - 1))
-done
-kill -KILL -"$group" 2>/dev/null`;
+(while kill -0 -"$group" 2>/dev/null; do sleep 1; done; kill -TERM -$$) &
+sleep "$seconds"
+kill -KILL -"$group" 2>/dev/null
+kill -TERM -$$`;
 
 /** How long a broadcast signal may take to reach every process. */
 const BROADCAST_MS = 50;
@@ -29,7 +33,7 @@ const BROADCAST_MS = 50;
 const EARLY_MS = 1_000;
 
 export class Guard implements Disposable {
-  readonly #killAfterMs: number;
+  #killAfterSeconds: number;
   readonly #failed: (error: Error) => void;
   #shell: ChildProcess;
   #group: number | undefined;
@@ -38,8 +42,8 @@ export class Guard implements Disposable {
   #done = false;
 
   /** @param failed called if there is no /bin/sh */
-  constructor(killAfterMs: number, failed: (error: Error) => void) {
-    this.#killAfterMs = killAfterMs;
+  constructor(killAfterSeconds: number, failed: (error: Error) => void) {
+    this.#killAfterSeconds = killAfterSeconds;
     this.#failed = failed;
     this.#shell = this.#start();
   }
@@ -51,6 +55,12 @@ export class Guard implements Disposable {
   watch(group: number): void {
     this.#group = group;
     this.#shell.stdin?.write(`${group}\n`);
+  }
+
+  /** Makes SIGKILL follow SIGTERM at once. After a lost lease, a new delay would outlast the cooldown. */
+  skipDelay(): void {
+    this.#killAfterSeconds = 0;
+    this.#shell.stdin?.write('hurry\n');
   }
 
   /**
@@ -77,7 +87,7 @@ export class Guard implements Disposable {
   }
 
   #start(): ChildProcess {
-    const args = ['-c', SCRIPT, 'holdfast-guard', String(Math.ceil(this.#killAfterMs / 1_000))];
+    const args = ['-c', SCRIPT, 'holdfast-guard', String(this.#killAfterSeconds)];
     // The guard must not inherit stdout, or a reader of our output would not see EOF until it exits.
     const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'pipe', 'ignore'], detached: true, cwd: '/' });
     shell.on('error', this.#failed);

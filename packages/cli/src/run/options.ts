@@ -11,7 +11,8 @@ export interface RunOptions extends ConnectionOptions {
   readonly limit?: number;
   readonly permits?: number;
   readonly busyExit: number;
-  readonly killAfter?: number;
+  /** The delay between SIGTERM and SIGKILL, in ms. */
+  readonly killAfter: number;
   readonly shell?: true;
   readonly quiet?: true;
   readonly verbose?: true;
