@@ -22,7 +22,7 @@ export interface LockedSale extends Sale {
 
 export interface Killed {
   ttlMs: number;
-  /** The lease's remaining TTL just before the kill, according to the server. */
+  /** The lease's remaining TTL and cooldown just before the kill, according to the server. */
   leftMs: number | undefined;
   nextAfterMs: number;
 }

@@ -6,7 +6,6 @@ import type { Shop } from './shop.ts';
 
 /** Short, so that a crashed holder's lock expires quickly. A live one renews its lease in the background. */
 export const TTL_MS = 1_500;
-const WAIT_MS = 15_000;
 const THINK_MS = { min: 2, max: 5 };
 
 export interface SellerContext {
@@ -56,7 +55,7 @@ export class Seller {
   /** The same sale, with the lock around it. */
   private async sellWithLock(round: Round): Promise<boolean> {
     const { holdfast, sendReport } = this.context;
-    const lock = holdfast.lock('stock', { ttlMs: TTL_MS, waitMs: WAIT_MS });
+    const lock = holdfast.lock('stock', { ttlMs: TTL_MS });
     void sendReport({ is: 'waiting' });
     return lock.use(async (lease) => {
       const { fencingToken: token } = lease;
@@ -69,7 +68,7 @@ export class Seller {
 
   private async hold(forMs: number): Promise<void> {
     const { holdfast, sendReport } = this.context;
-    const lock = holdfast.lock('desk', { ttlMs: TTL_MS, waitMs: WAIT_MS });
+    const lock = holdfast.lock('desk', { ttlMs: TTL_MS });
     void sendReport({ is: 'waiting' });
     await lock.use(async (lease) => {
       const { fencingToken: token } = lease;
@@ -82,7 +81,7 @@ export class Seller {
   /** Writes with the fencing token, deliberately without rechecking the lease. */
   private async write(busyMs: number): Promise<void> {
     const { holdfast, shop, name, sendReport } = this.context;
-    const lock = holdfast.lock('till', { ttlMs: TTL_MS, waitMs: WAIT_MS });
+    const lock = holdfast.lock('till', { ttlMs: TTL_MS });
     void sendReport({ is: 'waiting' });
     const lease = await lock.acquire();
     const { fencingToken: token } = lease;

@@ -14,11 +14,6 @@ export const TASKS = PROCESSES.length * TASKS_EACH;
 
 /** How long a lease lasts if its process dies or cannot reach Redis. */
 export const TTL_MS = 2_000;
-/**
- * How long an expired permit stays taken. Far longer than a call: the marketplace goes on with a call that
- * was aborted, and until it is done that call counts.
- */
-export const COOLDOWN_MS = 500;
 
 interface Range {
   readonly min: number;

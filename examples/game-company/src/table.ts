@@ -2,7 +2,7 @@
 import { bad, good, ms, number } from '@holdfast/example-common';
 import Table from 'cli-table3';
 import type { CallStats, Ending, Guarded, Killed, Result } from './result.ts';
-import { COOLDOWN_MS, LIMIT } from './rules.ts';
+import { LIMIT } from './rules.ts';
 
 /** 80 columns with the borders. */
 const WIDTHS = [21, 56];
@@ -42,7 +42,7 @@ function killedCell({ ttlMs, dead, inspectedAfterMs, highest, callsMeanwhile, br
   const paint = highest > LIMIT ? bad : good;
   const broke = brokenOff > 0 ? ` (${brokenOff} aborted)` : '';
   return [
-    `TTL ${ms(ttlMs)}, cooldown ${ms(COOLDOWN_MS)}`,
+    `TTL ${ms(ttlMs)}, and then the cooldown`,
     dead.length > 0
       ? `its ${seats} permits were free after ${good(ms(last))}`
       : `no permit left after ${bad(ms(inspectedAfterMs))}`,

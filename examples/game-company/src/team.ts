@@ -6,7 +6,6 @@ import type { Tally } from './protocol.ts';
 import {
   BUSY_PAUSE_MS,
   between,
-  COOLDOWN_MS,
   LIMIT,
   PAUSE_MS,
   pickAccount,
@@ -74,11 +73,7 @@ export class Team {
   private seats(account: number): Semaphore {
     const known = this.semaphores.get(account);
     if (known) return known;
-    const semaphore = this.holdfast.semaphore(semaphoreName(account), {
-      limit: LIMIT,
-      ttlMs: TTL_MS,
-      cooldownMs: COOLDOWN_MS,
-    });
+    const semaphore = this.holdfast.semaphore(semaphoreName(account), { limit: LIMIT, ttlMs: TTL_MS });
     this.semaphores.set(account, semaphore);
     return semaphore;
   }

@@ -19,7 +19,7 @@ describe('the game company', { tags: ['nightly'] }, () => {
     expect(stdout).toMatch(/"Busy, try later" [\d,]+ times, latency [\d,.]+ ms \(median\)/);
     expect(stdout).toMatch(/inspect\(\) shows \d+ permits? held on \d+ accounts?/);
     expect(stdout).toMatch(/free again after [\d,]+ ms( to [\d,]+ ms)?, not before/);
-    expect(stdout).toContain('TTL 2,000 ms, cooldown 500 ms');
+    expect(stdout).toContain('TTL 2,000 ms, and then the cooldown');
     expect(stdout).toContain('got all 5 permits at once: 20 of 20');
     expect(stdout).not.toContain(ESCAPE);
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);

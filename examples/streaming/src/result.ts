@@ -42,7 +42,7 @@ export interface CutOff {
 export interface Killed {
   subscriber: string;
   next: string;
-  /** The lease's remaining TTL just before the kill, according to the server. */
+  /** The lease's remaining TTL and cooldown just before the kill, according to the server. */
   leftMs: number | undefined;
   nextAfterMs: number;
 }
@@ -88,11 +88,13 @@ function brokenLeases({ cutOff, kept, killed, ttlMs }: Result): string[] {
   const { toldAfterMs, leaseEndsAfterMs, closedAfterMs, nextAfterMs } = cutOff;
   // Tolerance for scheduling delays on a busy machine.
   const busyMs = ttlMs / 2;
+  const cooldownMs = ttlMs / 2; // the most that the default can be
   return [
     toldAfterMs > leaseEndsAfterMs + busyMs &&
       'the partitioned subscriber was notified after its lease had ended',
-    closedAfterMs > nextAfterMs + busyMs && 'the partitioned subscriber overlapped with the next holder',
-    killed.nextAfterMs > ttlMs + busyMs && "the killed subscriber's slot was not free after one TTL",
+    closedAfterMs > nextAfterMs && 'the partitioned subscriber overlapped with the next holder',
+    killed.nextAfterMs > ttlMs + cooldownMs + busyMs &&
+      "the killed subscriber's slot was not free after its TTL and cooldown",
     !kept.sameToken && `${kept.subscriber} did not keep its original lease`,
     kept.missed > 0 && `${kept.subscriber} missed ${kept.missed} events`,
     kept.ttls < 10 && `${kept.subscriber} kept its lease for ${kept.ttls.toFixed(1)} TTLs only`,

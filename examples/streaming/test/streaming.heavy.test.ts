@@ -39,17 +39,18 @@ describe('the streaming example', { timeout: 120_000 }, () => {
     // If B's timer fires late, the server closes its connection first, because F has a newer fencing token.
     if (!cutOff.displaced) expect(cutOff.toldAfterMs).toBeLessThanOrEqual(cutOff.closedAfterMs);
     expect(cutOff.closedAfterMs).toBeLessThanOrEqual(cutOff.nextConnectedAfterMs);
-    expect(cutOff.nextAfterMs).toBeGreaterThan(cutOff.leaseEndsAfterMs);
+    expect(cutOff.nextAfterMs).toBeGreaterThan(cutOff.leaseEndsAfterMs + ttlMs / 2);
     expect(cutOff.pushedMeanwhile).toBeGreaterThan(0);
   }
 
   function expectHandOffs({ handedOver, returned, killed, kept, ttlMs }: Result): void {
+    const busyMs = ttlMs / 2;
     expect(handedOver).toMatchObject({ left: 'D', next: 'E' });
     expect(handedOver.nextAfterMs).toBeLessThan(ttlMs / 2);
     expect(returned).toMatchObject({ left: 'A', next: 'B' });
     expect(killed).toMatchObject({ subscriber: 'C', next: 'G' });
     expect(killed.nextAfterMs).toBeGreaterThan(killed.leftMs ?? ttlMs);
-    expect(killed.nextAfterMs).toBeLessThan(ttlMs * 1.5);
+    expect(killed.nextAfterMs).toBeLessThan(ttlMs * 1.5 + busyMs);
     expect(kept).toMatchObject({ subscriber: 'A', sameToken: true, missed: 0 });
     expect(kept.ttls).toBeGreaterThan(10);
     expect(kept.renewals).toBeGreaterThan(10);

@@ -50,5 +50,6 @@ async function kill({ reports, board, view }: SceneContext, victim: WorkerProces
   view.print(`   ${bad('SIGKILL')} to ${victim.name}. It cannot release the lock.`);
   const { from, at } = await next;
   view.print(`   ${from} acquired the lock ${good(ms(at - killedAt))} after the kill.`);
+  view.print("   That includes a cooldown, in which the old holder's work can end.");
   return at - killedAt;
 }

@@ -1,6 +1,6 @@
 import type { Holdfast, Semaphore } from 'holdfast';
 import type { Marketplace } from '../marketplace.ts';
-import { ACCOUNTS, COOLDOWN_MS, LIMIT, semaphoreName, TTL_MS } from '../rules.ts';
+import { ACCOUNTS, LIMIT, semaphoreName, TTL_MS } from '../rules.ts';
 import type { Screen } from '../screen.ts';
 import type { WorkerProcess } from '../worker-process.ts';
 
@@ -15,5 +15,5 @@ export interface SceneContext {
 export const ALL_ACCOUNTS: readonly number[] = Array.from({ length: ACCOUNTS }, (_, i) => i + 1);
 
 export function semaphoreOf({ holdfast }: SceneContext, account: number): Semaphore {
-  return holdfast.semaphore(semaphoreName(account), { limit: LIMIT, ttlMs: TTL_MS, cooldownMs: COOLDOWN_MS });
+  return holdfast.semaphore(semaphoreName(account), { limit: LIMIT, ttlMs: TTL_MS });
 }

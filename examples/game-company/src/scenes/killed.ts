@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { bad, good, ms, number } from '@holdfast/example-common';
 import { withTallies } from '../judge.ts';
 import type { Killed, OrphanedPermits } from '../result.ts';
-import { COOLDOWN_MS, LIMIT, TTL_MS } from '../rules.ts';
+import { LIMIT, TTL_MS } from '../rules.ts';
 import type { WorkerProcess } from '../worker-process.ts';
 import { ALL_ACCOUNTS, type SceneContext, semaphoreOf } from './context.ts';
 import { LoadPhase } from './load-phase.ts';
@@ -61,7 +61,7 @@ function back(dead: readonly OrphanedPermits[], callsMeanwhile: number, inspecte
   const [first, last] = [ms(Math.min(...times)), ms(Math.max(...times))];
   return [
     `   They were free again after ${good(first === last ? last : `${first} to ${last}`)}, not before:`,
-    `   the TTL, and then a cooldown of ${ms(COOLDOWN_MS)} in which its last calls can end.`,
+    '   the TTL, and then a cooldown in which its last calls can end.',
     `   Meanwhile the others made ${number(callsMeanwhile)} calls with the remaining permits:`,
     `   ${worstHit(dead)}`,
   ];

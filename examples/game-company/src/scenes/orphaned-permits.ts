@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ms } from '@holdfast/example-common';
 import type { SemaphoreHolder } from 'holdfast';
 import type { OrphanedPermits } from '../result.ts';
-import { COOLDOWN_MS, TTL_MS } from '../rules.ts';
+import { TTL_MS } from '../rules.ts';
 import { type SceneContext, semaphoreOf } from './context.ts';
 
 const POLL_MS = 30;
 /** Permits that are still held by then have leaked, however slow the machine is. */
-const GIVE_UP_MS = TTL_MS + COOLDOWN_MS + 15_000;
+const GIVE_UP_MS = 2 * TTL_MS + 15_000;
 
 /** The permits of one account that one process holds. */
 export interface Taken {

@@ -45,7 +45,7 @@ function lines(result: CutOff): string[] {
     at(`lease.signal aborts in ${subscriber} `, toldAfterMs),
     at('its last renewal expires ', leaseEndsAfterMs),
     at(`the server sees ${subscriber} ${displaced ? 'replaced' : 'hang up'} `, closedAfterMs),
-    at(`${next} has the slot `, nextAfterMs),
+    at(`${next} has the slot, after the cooldown `, nextAfterMs),
     at(`${next} is connected `, nextConnectedAfterMs),
     `   Meanwhile ${pushedMeanwhile} more prices were pushed to ${subscriber}.`,
   ];

@@ -11,9 +11,7 @@ export async function kill(context: SceneContext, name: string, next: Subscripti
   // A lower bound, allowing for the round trip.
   const leftMs = seen === undefined ? undefined : Math.max(0, seen - (killedAt - askedAt));
   await member(context, name).kill();
-  output.print(
-    `   ${bad('SIGKILL')} to ${name}, with ${ms(leftMs ?? 0)} of its lease left. It cannot release it.`,
-  );
+  output.print(`   ${bad('SIGKILL')} to ${name}, with ${ms(leftMs ?? 0)} of its lease and cooldown left.`);
   const { at } = await next.seated;
   await next.listening;
   const nextAfterMs = at - killedAt;
