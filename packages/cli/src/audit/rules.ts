@@ -56,6 +56,9 @@ interface Recognised {
   readonly evidence: string;
 }
 
+/** A key of Holdfast outlasts its TTL by the cooldown. This is the longest default, that of `run`. */
+const COOLDOWN_MS = 6_000;
+
 function classifyString(observed: Observed, rules: Rules): Verdict {
   const value = observed.value ?? '';
   const shape = shapeOf(value, rules.nowMs);
@@ -63,8 +66,9 @@ function classifyString(observed: Observed, rules: Rules): Verdict {
   if (known === undefined) return NO_LOCK;
   // A lock that is only reserved, as by a weekly job, is meant to last, and has no holder that could crash.
   const isReserved = shape === 'holdfast' && publicHolderOf(value).clientId === '';
+  const maxTtlMs = rules.maxTtlMs + (shape === 'holdfast' ? COOLDOWN_MS : 0);
   // A Holdfast lease can be legitimately idle: a one-hour lease is renewed every 20 minutes.
-  const problems = expiryProblems(observed, rules).filter(
+  const problems = expiryProblems(observed, { ...rules, maxTtlMs }).filter(
     (one) => (one !== 'idle' || known.library !== 'Holdfast') && (one !== 'long expiry' || !isReserved),
   );
   const counter = nameHints(observed.key).semaphore && (shape === 'number' || shape === 'constant');

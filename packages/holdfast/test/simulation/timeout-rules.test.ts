@@ -6,20 +6,27 @@ import { inVirtualTime, sleep } from './distant.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/start/timeouts.md', import.meta.url), 'utf8');
 
-/** One column of "Values to copy". An empty cell is 0. */
+/** One column of "Values to copy". An empty cell is 0, or for `cooldownMs` the default. */
 function column(index: number) {
   const cell = (option: string) => {
     const row = PAGE.split('\n').find((line) => line.startsWith(`| \`${option}\``));
     return Number(row?.split('|')[index + 2]?.replace(/[`_]/g, ''));
   };
   return {
-    limits: { ttlMs: cell('ttlMs'), maxHoldMs: cell('maxHoldMs'), cooldownMs: cell('cooldownMs') },
+    limits: {
+      ttlMs: cell('ttlMs'),
+      maxHoldMs: cell('maxHoldMs'),
+      cooldownMs: cell('cooldownMs') || undefined,
+    },
+    cooldownMs: cell('cooldownMs'),
     waitMs: cell('waitMs'),
     minHoldMs: cell('minHoldMs'),
     graceMs: cell('graceMs'),
   };
 }
 const [REQUEST, JOB, CRON, PAYMENT] = [column(0), column(1), column(2), column(3)];
+/** The default for all of these values. */
+const COOLDOWN_MS = 5_000;
 
 const outcomeOf = (call: Promise<unknown>) =>
   call.then(
@@ -133,7 +140,7 @@ describe('waitMs', () => {
 
   test.for([
     { waitMs: PAYMENT.waitMs, outcome: 'done' },
-    { waitMs: limits.ttlMs + limits.cooldownMs - 100, outcome: 'AcquireTimeoutError' },
+    { waitMs: limits.ttlMs + PAYMENT.cooldownMs - 100, outcome: 'AcquireTimeoutError' },
   ])('of $waitMs behind a crashed payment: $outcome', ({ waitMs, outcome }) =>
     inVirtualTime(async (open) => {
       const crashed = open();
@@ -182,8 +189,8 @@ describe('waitMs', () => {
 });
 
 test.for([
-  { extraMs: -100, overlaps: false },
-  { extraMs: 100, overlaps: true },
+  { extraMs: COOLDOWN_MS - 100, overlaps: false },
+  { extraMs: COOLDOWN_MS + 100, overlaps: true },
 ])('work that takes maxHoldMs + $extraMs overlaps with the next holder: $overlaps', ({ extraMs, overlaps }) =>
   inVirtualTime(async (open) => {
     const lock = () => open({ waitMs: Infinity }).holdfast.lock('a', REQUEST.limits);
@@ -201,12 +208,12 @@ test.for([
   }),
 );
 
-test('a function that ignores maxHoldMs keeps the lock for a ninth longer', () =>
+test('a function that ignores maxHoldMs keeps the lock for a ninth longer, and the cooldown', () =>
   inVirtualTime(async (open) => {
     const lock = open().holdfast.lock('a', REQUEST.limits);
     const { maxHoldMs } = REQUEST.limits;
     const hung = outcomeOf(lock.use(() => sleep(2 * maxHoldMs)));
-    await sleep(maxHoldMs + maxHoldMs / 9 - 100);
+    await sleep(maxHoldMs + maxHoldMs / 9 + COOLDOWN_MS - 100);
     expect(await lock.tryAcquire()).toBeUndefined();
     await sleep(200);
     expect(await lock.tryAcquire()).toBeDefined();
@@ -269,7 +276,7 @@ test('cooldownMs covers a request that is sent at the last moment of a lease', (
     const crashed = open();
     const lease = await crashed.holdfast.lock('a', PAYMENT.limits).acquire();
     crashed.cut();
-    await sleep(lease.remainingMs() + PAYMENT.limits.cooldownMs);
+    await sleep(lease.remainingMs() + PAYMENT.cooldownMs);
     const next = open().holdfast.lock('a', PAYMENT.limits);
     expect(await next.tryAcquire()).toBeUndefined();
     await sleep(200);
@@ -283,7 +290,7 @@ test.for([
   'a payment that times out, and waits inside: $waitsInside, overlaps: $overlaps',
   ({ waitsInside, overlaps }) =>
     inVirtualTime(async (open) => {
-      const longestMs = PAYMENT.limits.cooldownMs;
+      const longestMs = PAYMENT.cooldownMs;
       const lock = () => open().holdfast.lock('a', { ...PAYMENT.limits, waitMs: PAYMENT.waitMs });
       let isCharging = true;
       const first = lock().use(async () => {
