@@ -108,6 +108,8 @@ describe.concurrent('a new message stops the running answer', () => {
     await fleet.journal.started();
     expect(await second.call('message', 'early')).toMatchObject({ error: { name: 'AcquireTimeoutError' } });
     await eventually(() => fleet.journal.events('lost').length > 0);
+    const locks = async () => (await fleet.server.command('KEYS', 'lock:answer:*')) as string[];
+    await eventually(async () => (await locks()).length === 0, { what: 'the end of the cooldown' });
     expect(await second.call('message', 'late')).toEqual(ANSWERED);
   });
 });

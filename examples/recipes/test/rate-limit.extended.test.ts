@@ -14,8 +14,8 @@ function expectWithinLimit({ journal }: Fleet, windowMs = WINDOW_MS): void {
 }
 
 describe.concurrent('rate limiting', () => {
-  it('makes all of 60 calls at five a second, which takes longer than the default waitMs', async () => {
-    await using fleet = await startFleet('rate-limit');
+  it("makes all of 60 calls at five a second, which takes longer than the instance's waitMs", async () => {
+    await using fleet = await startFleet('rate-limit', { options: { waitMs: 5_000 } });
     const replies = await burst(fleet, 20, (replica, n) => replica.call('request', n));
     expect(replies.filter(({ error }) => error)).toEqual([]);
     expect(tally(fleet.journal.outcomes())).toEqual({ done: 60 });

@@ -2,12 +2,16 @@ import { ERRORS, type Locker } from '@tus/server';
 import { AcquireTimeoutError, type Holdfast, type Lease } from 'holdfast';
 
 const POLL_MS = 1_000;
-const WAIT_MS = 45_000; // outlasts a crash, even with a ttlMs of 30 s
+const COOLDOWN_MS = POLL_MS + 4_000; // tus's lockDrainTimeout is 3 s
+const WAIT_MS = COOLDOWN_MS + 40_000; // add more than ttlMs, to outlast a crash
 
 export function tusLocker(holdfast: Holdfast, stopping: AbortSignal): Locker {
   return {
     newLock(id) {
-      const upload = holdfast.lock(`upload:${id}`, { waitMs: WAIT_MS });
+      const upload = holdfast.lock(`upload:${id}`, {
+        waitMs: WAIT_MS,
+        cooldownMs: COOLDOWN_MS,
+      });
       const isWanted = async () =>
         Boolean((await holdfast.inspect(upload.name)).queueLength);
       let lease: Lease | undefined;
