@@ -69,7 +69,7 @@ describe.concurrent('token refresh', () => {
 
   it('gives every caller the token of a refresh that takes longer than the default wait', async () => {
     await using fleet = await startFleet('token-refresh');
-    const replies = await burst(fleet, 2, (replica) => replica.call('token', { ms: 11_000 }));
+    const replies = await burst(fleet, 2, (replica) => replica.call('token', { ms: 18_000 }));
     const { replica } = await fleet.journal.started();
     expect(replies).toEqual(Array(6).fill({ value: `token of ${replica}` }));
     expect(fleet.journal.outcomes()).toEqual(['done']);
