@@ -63,7 +63,8 @@ export class Application implements AsyncDisposable {
 
   private async add({ client, end }: Made): Promise<void> {
     const id = this.instances++;
-    const holdfast = new Holdfast(client as never, { prefix: 'lock' });
+    // A cooldown would hide a procedure in which renewals go to the wrong server for a whole TTL.
+    const holdfast = new Holdfast(client as never, { prefix: 'lock', cooldownMs: 0 });
     holdfast.on('warning', () => {});
     const stopping = new AbortController();
     const { signal } = stopping;
