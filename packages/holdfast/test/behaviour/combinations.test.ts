@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { Holdfast, MemoryServer } from '../../src/index.ts';
 import { sharedServer } from '../suites/shared-server.ts';
+import { COOLDOWN_MS } from '../suites/timeouts.ts';
 import { instanceOf, open } from './support/instance.ts';
 import { intercepted } from './support/intercept.ts';
 import { PRIMITIVES } from './support/primitives.ts';
@@ -35,7 +36,7 @@ describe.each(['on a server', 'in memory'])('%s', (where) => {
 
     test('has the ttl of its adopter', async () => {
       await b.adopt((await of(a, name).acquire()).detach(), { ttlMs: 60_000 });
-      expect(await serverMs(b, name)).toBeLessThanOrEqual(60_000);
+      expect(await serverMs(b, name)).toBeLessThanOrEqual(60_000 + COOLDOWN_MS);
     });
   });
 

@@ -2,6 +2,7 @@
 import { adoptionContract } from './adoption-contract.ts';
 import type { Backend } from './backend.ts';
 import { cooldownContract } from './cooldown-contract.ts';
+import { defaultCooldownContract } from './default-cooldown-contract.ts';
 import { lockContract } from './lock-contract.ts';
 import { readWriteContract } from './read-write-contract.ts';
 import { recipesContract } from './recipes-contract.ts';
@@ -22,6 +23,10 @@ export function contract(
   adoptionContract(title, start, slots !== 'any' && readsAndWrites);
   cooldownContract(title, start, slots === 'any');
   sharedCooldownContract(title, start, slots !== 'any' && readsAndWrites);
+  defaultCooldownContract(title, start, {
+    isQuorum: slots === 'any',
+    hasReadWrite: slots !== 'any' && readsAndWrites,
+  });
   recipesContract(title, start, slots === 'any');
   // A quorum has no read-write lock.
   if (slots !== 'any' && readsAndWrites) readWriteContract(title, start);

@@ -231,7 +231,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
       await eventually(async () => expect((await here.inspect(name)).queueLength).toBe(1));
       const seen = await here.inspect(name);
       const { fencingToken } = lease;
-      expect(seen).toMatchObject({ name, state: 'held', foreign: false, fencingToken, ttlMs: 12_345 });
+      expect(seen).toMatchObject({ name, state: 'held', foreign: false, fencingToken, ttlMs: 17_345 });
       expect(seen.holder).toMatchObject({ pid: process.pid, label: 'the worker' });
       expect(seen.heldForMs).toBeLessThan(elapsedMs());
       expect(seen.remainingMs).toBeGreaterThan(1_000);
@@ -263,7 +263,7 @@ export function lockContract(title: string, start: () => Promise<Backend>, overQ
 
     it('close cancels waits, aborts and releases leases, and rejects further calls', SAMPLE, async () => {
       const name = fresh('close');
-      const one = await another();
+      const one = await another({ cooldownMs: 0 });
       const lease = await one.lock(name).acquire();
       const { signal } = lease;
       const waiting = one

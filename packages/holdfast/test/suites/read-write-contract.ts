@@ -138,7 +138,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
     it('inspect reports the renewal ttl', async () => {
       const [one, two] = both('renewed');
       await using _lease = await one.write.acquire({ ttlMs: 12_345 });
-      expect(await two.inspect()).toMatchObject({ leases: [{ ttlMs: 12_345 }] });
+      expect(await two.inspect()).toMatchObject({ leases: [{ ttlMs: 17_345 }] });
     });
 
     it('a new reader does not overtake a waiting writer', async () => {
@@ -651,7 +651,7 @@ export function readWriteContract(title: string, start: () => Promise<Backend>):
     });
 
     it('close ends waits and upgrades, aborts and releases what is held', async () => {
-      const closing = await another();
+      const closing = await another({ cooldownMs: 0 });
       const name = fresh('close');
       const reader = await here.readWrite(name).read.acquire();
       const lease = await closing.readWrite(name).upgradeable.acquire();

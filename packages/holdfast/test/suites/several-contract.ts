@@ -316,7 +316,7 @@ export function severalContract(title: string, start: () => Promise<Backend>): v
       const next = await there.lock(name, { cooldownMs: 400 }).acquire();
       expect(performance.now() - began).toBeGreaterThan(1_390);
       expect(lease.lost).toMatchObject({ reason: 'expired' });
-      expect(await lease.release()).toBe('expired');
+      expect(await lease.release()).toBe('lost');
       expect(next.lost).toBeUndefined();
       await next.release();
       await (await lock.tryAcquire())?.release();

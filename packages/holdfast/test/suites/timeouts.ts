@@ -3,3 +3,6 @@ export const PATIENT = { ttlMs: 600_000, waitMs: 45_000, commandTimeoutMs: 30_00
 
 /** Overrides `PATIENT`, for a test that is about the library's defaults, or waits for one of them. */
 export const DEFAULT_TIMEOUTS = { ttlMs: undefined, waitMs: undefined, commandTimeoutMs: undefined } as const;
+
+/** The default cooldown of a renewed lease whose ttl is 10 s or more. */
+export const COOLDOWN_MS = 5_000;

@@ -7,6 +7,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { DeadlockError, Holdfast, type Lease } from '../../../src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
+import { COOLDOWN_MS } from '../../suites/timeouts.ts';
 import { controlled, stoppedClock, TTL } from '../support/controlled.ts';
 import { type Instance, KINDS, open } from '../support/instance.ts';
 import { callsDuring, freshName, queued } from '../support/server.ts';
@@ -204,7 +205,7 @@ describe('a lock with local turns', () => {
     expect(second.lost?.reason).toBe('max-hold');
     // Nobody has to release it: the key expires, which the test brings forward.
     await idle();
-    expect(await server.command('PTTL', lock.name)).toSatisfy((ms) => ms > 0 && ms <= TTL);
+    expect(await server.command('PTTL', lock.name)).toSatisfy((ms) => ms > 0 && ms <= TTL + COOLDOWN_MS);
     await server.command('DEL', lock.name);
     clock.advance(TTL / 20);
     await (await turns[2]).release();

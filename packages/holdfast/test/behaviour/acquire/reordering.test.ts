@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import type { HoldfastOptions } from '../../../src/index.ts';
+import { COOLDOWN_MS } from '../../suites/timeouts.ts';
 import { controlled, serversForFile, stoppedClock, TTL, VALID } from '../support/controlled.ts';
 import { PRIMITIVES } from '../support/primitives.ts';
 import { freshName, queueKey } from '../support/server.ts';
@@ -43,7 +44,7 @@ async function releaserFor({ name, idle, setHolder }: Setup) {
   };
   const dequeue = () => server().command('ZREM', queueKey(name), entry);
   /** @param afterMs when the lease began, counted from when the waiter joined the queue */
-  const announce = (token: number, { leaseMs = TTL, afterMs = 0 } = {}) =>
+  const announce = (token: number, { leaseMs = TTL + COOLDOWN_MS, afterMs = 0 } = {}) =>
     tell(`${token} ${Number(joinedUs) + afterMs * 1_000} ${leaseMs}`);
   const grant = (token: number) => Promise.all([setHolder(`${holderId}:${token}`), dequeue()]);
   return {

@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
+import { COOLDOWN_MS } from '../../suites/timeouts.ts';
 import { controlled, serversForFile, TTL } from '../support/controlled.ts';
 import { freshName } from '../support/server.ts';
 
@@ -119,6 +120,6 @@ test.each(['Redis', 'memory'])('in %s, the second renewal shortens a takeover to
   await lease.renew();
   await lease.renew();
   expect(await holdfast.inspect(lock.name)).toMatchObject({
-    remainingMs: expect.toSatisfy((ms: number) => ms <= TTL / 10),
+    remainingMs: expect.toSatisfy((ms: number) => ms <= TTL / 10 + COOLDOWN_MS),
   });
 });

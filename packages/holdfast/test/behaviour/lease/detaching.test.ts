@@ -1,5 +1,6 @@
 /** The renewal that `detach()` sends, when the server does not confirm it. */
 import { expect, test } from 'vitest';
+import { COOLDOWN_MS } from '../../suites/timeouts.ts';
 import { controlled, serversForFile, stoppedClock, TTL } from '../support/controlled.ts';
 import { recorded } from '../support/events.ts';
 import { freshName } from '../support/server.ts';
@@ -61,7 +62,7 @@ test('neither warns nor changes the lease if the adopter was faster', async () =
   await holdfast.adopt(text);
   await renewal.reply();
   await pass(0);
-  expect(await remainingMs()).toBeLessThanOrEqual(TTL);
+  expect(await remainingMs()).toBeLessThanOrEqual(TTL + COOLDOWN_MS);
   expect(warnings).not.toContainEqual(FAILED);
 });
 

@@ -63,7 +63,7 @@ describeClients(Object.keys(CLIENTS) as (keyof typeof CLIENTS)[], (kind) => {
 
   test('releases of one tick send the text of their script once', async () => {
     const redis = new (Client as typeof Redis)(server.port);
-    const holdfast = new Holdfast(redis, { prefix: false });
+    const holdfast = new Holdfast(redis, { prefix: false, cooldownMs: 0 });
     const names = Array.from({ length: LEASES }, (_, i) => `closing:${i}`);
     await Promise.all(names.map((name) => holdfast.lock(name).acquire()));
     const received = async () =>

@@ -11,6 +11,7 @@ import {
 } from '../../../src/index.ts';
 import { type ClientName, clients, clusters } from '../../suites/clients.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
+import { COOLDOWN_MS } from '../../suites/timeouts.ts';
 import { instanceOf, ioredis, nodeRedis, open, several } from '../support/instance.ts';
 import { allKeys, callsDuring, freshName, isFree, isHeldBy, queued } from '../support/server.ts';
 import { describeClients } from '../support/tiers.ts';
@@ -91,7 +92,7 @@ describe('round trips', () => {
   });
 
   test.each([
-    ['a grant', 10_000, 2],
+    ['a grant', 30_000, 2],
     // The request that confirms the offer has the reads.
     ['an offer', 60_000, 1],
   ])('after %s, the lock is held for two, and the second hands it on', async (_, ttlMs, most) => {
@@ -108,7 +109,7 @@ describe('round trips', () => {
     await first.release();
     expect(await waiting).toBe(42);
     expect(await isHeldBy(server, await next)).toBe(true);
-    const isAcquire = (args: string[]) => args.includes(String(ttlMs));
+    const isAcquire = (args: string[]) => args.includes(String(ttlMs + COOLDOWN_MS));
     // The check that messages arrive names the lock, but not the key.
     const underTheLock = instance.sent.filter((args) => args.includes(key) && !isAcquire(args));
     expect(underTheLock.length).toBeLessThanOrEqual(most);

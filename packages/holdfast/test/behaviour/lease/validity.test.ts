@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { aborted } from '../../../../testkit/src/index.ts';
 import { type Holdfast, type HoldfastOptions, type Lease, LeaseLostError } from '../../../src/index.ts';
+import { COOLDOWN_MS } from '../../suites/timeouts.ts';
 import { controlled, serversForFile, stoppedClock, TTL, VALID } from '../support/controlled.ts';
 import { recorded } from '../support/events.ts';
 import { freshName } from '../support/server.ts';
@@ -197,7 +198,7 @@ describe('after a blocked event loop', () => {
   test('use() rejects, although the server still has the lease', async () => {
     const { holdfast, clock, name } = await setUp();
     await expect(holdfast.lock(name).use(() => clock.block(VALID))).rejects.toThrow(LeaseLostError);
-    expect(await server().command('EXISTS', name)).toBe(0);
+    expect(await server().command('PTTL', name)).toBeLessThanOrEqual(COOLDOWN_MS + 1);
   });
 
   test.each([
@@ -246,7 +247,7 @@ test('maxHoldMs counts from before the request, and no renewal extends it', asyn
   expect(lease.remainingMs()).toBe(180_000);
   expect([await lease.renew(), lease.remainingMs()]).toEqual(['renewed', 180_000]);
   // The server keeps the lease a little longer than its holder, but not for a whole ttl.
-  expect(wire.sent('renew')).toEqual([[lease.holderId, '200000']]);
+  expect(wire.sent('renew')).toEqual([[lease.holderId, `${200_000 + COOLDOWN_MS}`]]);
   clock.block(180_000);
   expect(lease.lost?.reason).toBe('max-hold');
 });
@@ -297,7 +298,7 @@ describe('automatic renewal', () => {
     await server().command('PEXPIRE', name, 10 * TTL);
     await lease.renew();
     await lease.renew();
-    expect(await server().command('PTTL', name)).toBeLessThanOrEqual(TTL);
+    expect(await server().command('PTTL', name)).toBeLessThanOrEqual(TTL + COOLDOWN_MS);
   });
 
   test('is retried within a twentieth of the ttl, and a failure extends nothing', async () => {
@@ -335,7 +336,8 @@ describe('a lower ttl', () => {
     await Promise.all(renewals);
     await lease.renew();
     const sent = wire.sent('renew').map((args) => args?.slice(1).join(' '));
-    expect(sent).toEqual([`${TTL}`, `${SHORT} 1`, `${SHORT}`]);
+    const [long, short] = [TTL + COOLDOWN_MS, SHORT + COOLDOWN_MS];
+    expect(sent).toEqual([`${long}`, `${short} 1`, `${short}`]);
   });
 
   test.each([
@@ -526,7 +528,7 @@ test('a lost lease makes the process write its info again, since the server may 
 
 describe('the lock is released', () => {
   test.each(['the last lease', 'close()'])('by %s of a reentrant lock, and not before', async (by) => {
-    const { holdfast, name, lease } = await holding({ reentrant: true });
+    const { holdfast, name, lease } = await holding({ reentrant: true, cooldownMs: 0 });
     const nested = () => holdfast.lock(name, { reentrant: true }).acquire({ within: lease });
     const [first, second] = [await nested(), await nested()];
     await first.release();
