@@ -67,7 +67,7 @@ class Reports {
 @Module({
   imports: [
     ScheduleModule.forRoot(),
-    HoldfastModule.forRootAsync({ useFactory: async () => ({ client: redis, label: 'nest' }) }),
+    HoldfastModule.forRootAsync({ useFactory: async () => ({ client: redis, prefix: false, label: 'nest' }) }),
   ],
   providers: [Invoices, Reports],
 })
