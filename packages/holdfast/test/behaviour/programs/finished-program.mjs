@@ -6,7 +6,7 @@ import { failIfLingering } from './lingering.mjs';
 
 const [, , kind, port, name, how] = process.argv;
 const { client, quit } = await connect(kind, port);
-const holdfast = new Holdfast(client, { prefix: false });
+const holdfast = new Holdfast(client, { prefix: false, cooldownMs: 0 });
 const lock = holdfast.lock(name, { ttlMs: 600_000, maxHoldMs: 1_200_000 });
 const lease = await lock.acquire();
 const waiting = lock.acquire({ waitMs: 600_000 });
