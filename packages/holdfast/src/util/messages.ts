@@ -43,5 +43,5 @@ export function longScriptText(what: string): string {
 }
 
 export function noLimitText(): string {
-  return 'limit: none has been set for this name on the server (or it was not used for more than a day); pass { limit }, or call setLimit()';
+  return 'limit: none has been set for this name on the server (or the server has forgotten the idle semaphore); pass { limit }, or call setLimit()';
 }

@@ -344,3 +344,16 @@ describe.each([
     expect(values.size).toBe(6);
   });
 });
+
+test('a changed limit applies although callers with the old one still share turns', async () => {
+  const name = freshName();
+  const [before, after] = [
+    a.holdfast.semaphore(name, { limit: 1 }),
+    a.holdfast.semaphore(name, { limit: 3 }),
+  ];
+  const held = await before.acquire();
+  const waiting = before.acquire();
+  await eventually(async () => (await before.inspect()).queueLength === 1);
+  const leases = await Promise.all([waiting, after.acquire()]);
+  await Promise.all([held, ...leases].map((lease) => lease.release()));
+});
