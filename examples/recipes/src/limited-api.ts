@@ -4,7 +4,6 @@ import type { Redis } from 'ioredis';
 
 const AT_ONCE = 5;
 const PER_WINDOW = 10;
-const limitVersion = 1; // raise it whenever you change one of these two
 const WINDOW_MS = 1_100; // the API's window, plus a margin for network delays
 const TIMEOUT_MS = 20_000; // well above your slowest call
 const MAX_TRIES = 5;
@@ -22,12 +21,10 @@ export async function callApi(
 ) {
   const running = holdfast.semaphore(`api:${account}:running`, {
     limit: AT_ONCE,
-    limitVersion,
     cooldownMs: TIMEOUT_MS, // a request runs on if its permit expires
   });
   const starts = holdfast.semaphore(`api:${account}:starts`, {
     limit: PER_WINDOW,
-    limitVersion,
     minHoldMs: WINDOW_MS,
     minHoldFrom: 'release',
   });

@@ -1,7 +1,6 @@
 import type { Holdfast } from 'holdfast';
 
 const PER_WINDOW = 5;
-const limitVersion = 1; // raise it whenever you change PER_WINDOW
 const WINDOW_MS = 1_000;
 const TIMEOUT_MS = 25_000; // well above your slowest call
 
@@ -12,7 +11,6 @@ export function strictlyRateLimited<T>(
 ): Promise<T> {
   const calls = holdfast.semaphore('crm:calls', {
     limit: PER_WINDOW,
-    limitVersion,
     minHoldMs: WINDOW_MS,
     minHoldFrom: 'release',
   });

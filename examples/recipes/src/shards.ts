@@ -8,7 +8,6 @@ import {
 } from 'holdfast';
 
 const SHARDS = 12;
-const limitVersion = 1; // raise it whenever you change SHARDS
 const BALANCE_MS = 1_000;
 const RESTART_MS = 1_000;
 
@@ -18,7 +17,7 @@ export async function workOnShards(
   work: (shard: Slot, signal: AbortSignal) => Promise<void>,
   stopping: AbortSignal,
 ) {
-  const options = { limit: SHARDS, limitVersion, waitMs: Infinity };
+  const options = { limit: SHARDS, waitMs: Infinity };
   const workers = holdfast.semaphore('workers', options);
   const shards = holdfast.semaphore('shards', { ...options, slots: true });
   const mine = new Set<AbortController>();

@@ -96,7 +96,7 @@ describe('calling a limited API', () => {
   it('follows lower limits for an account that is in use', async () => {
     await using fleet = await startFleet('limited-api', { constants: { 'limited-api': { WINDOW_MS: 330 } } });
     await requests(fleet, 'data:,ok', 1);
-    await fleet.deploy({ 'limited-api': { AT_ONCE: 2, PER_WINDOW: 3, limitVersion: 2 } });
+    await fleet.deploy({ 'limited-api': { AT_ONCE: 2, PER_WINDOW: 3 } });
     const api = await startApi(300, ({ response }) => setTimeout(() => response.end('ok'), 30), {
       atOnce: 2,
       perWindow: 3,

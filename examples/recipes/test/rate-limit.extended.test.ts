@@ -97,7 +97,7 @@ describe.concurrent('rate limiting', () => {
     await using fleet = await startFleet('rate-limit', { constants: FASTER });
     await fleet.replicas[0].call('request', 'old');
     await fleet.deploy({
-      'rate-limit': { PER_WINDOW: 2, limitVersion: 2, WINDOW_MS: 1_500, TIMEOUT_MS: 500 },
+      'rate-limit': { PER_WINDOW: 2, WINDOW_MS: 1_500, TIMEOUT_MS: 500 },
     });
     await burst(fleet, 2, (replica) => replica.call('request', 'new', { ignoresSignal: true }));
     expect(tally(fleet.journal.outcomes('call new'))).toEqual({ done: 6 });

@@ -86,9 +86,9 @@ describe('spreading shards', () => {
   it('follows a higher and a lower number of shards', NIGHTLY, async () => {
     await using fleet = await startFleet('shards', FASTER);
     await expectShares(fleet, [4, 4, 4]);
-    await fleet.deploy({ shards: { SHARDS: 16, limitVersion: 2 } });
+    await fleet.deploy({ shards: { SHARDS: 16 } });
     await expectShares(fleet, [5, 5, 6]);
-    await fleet.deploy({ shards: { SHARDS: 2, limitVersion: 3 } });
+    await fleet.deploy({ shards: { SHARDS: 2 } });
     await expectShares(fleet, [1, 1]);
     expectNoOverlap(fleet);
   });

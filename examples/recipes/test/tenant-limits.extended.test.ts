@@ -138,7 +138,7 @@ describe.concurrent('a limit per tenant and in total', () => {
     await using fleet = await startFleet('tenant-limits');
     const tenant = { id: 'big', limit: 20 };
     await submit(fleet.replicas[0], tenant);
-    await fleet.deploy({ 'tenant-limits': { TOTAL: 9, limitVersion: 2 } });
+    await fleet.deploy({ 'tenant-limits': { TOTAL: 9 } });
     const jobs = submit(fleet.replicas[0], tenant, 15, { until: 'finish' });
     await fleet.journal.started(10);
     expect(await finishAll(fleet, 'finish', jobs)).toEqual(done(15));

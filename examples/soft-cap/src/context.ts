@@ -4,7 +4,6 @@ import type { Semaphore } from 'holdfast';
 import type { Monitor } from './monitor.ts';
 import type { Command, Report } from './protocol.ts';
 import type { Timeline } from './timeline.ts';
-import type { Warnings } from './warnings.ts';
 
 export interface SceneContext {
   readonly members: readonly WorkerHandle<Command, Report>[];
@@ -13,6 +12,7 @@ export interface SceneContext {
   /** The operator's handle, created without a limit. */
   readonly permits: Semaphore;
   readonly timeline: Timeline;
-  readonly warnings: Warnings;
+  /** The reports of leases that ended while a query ran. */
+  readonly losses: readonly Report[];
   readonly output: Output;
 }

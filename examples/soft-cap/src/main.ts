@@ -6,9 +6,9 @@ import { summaryTable } from './table.ts';
 
 const HELP = `Usage: npm run soft-cap [-- --json | --help]
 
-A nine-second demo of a semaphore as an adjustable concurrency limit: an
-operator sets it to 4, 10, 3 and 6 while the workers run. Concurrency is
-measured at the database.
+A short demo of a semaphore as an adjustable concurrency limit: deployments
+and an operator change it while the workers run. Concurrency is measured at
+the database.
 
   --json   print the measurements as JSON
   --help   show this help
@@ -19,7 +19,7 @@ redis-server or valkey-server from PATH, or a private copy unpacked into
 `;
 
 const NEXT = `The code to copy is in examples/soft-cap/src/tasks.ts: wrap the work in use().
-To change the limit for all processes: semaphore.setLimit().`;
+To change the limit, change it in the code. To override that: setLimit().`;
 
 await runProgram({
   help: HELP,

@@ -12,9 +12,8 @@ import { Holdfast } from 'holdfast';
 import type { SceneContext } from './context.ts';
 import { Database } from './database.ts';
 import { block } from './live.ts';
-import { CAP, CONFIGURED, type Command, type Report, TASKS } from './protocol.ts';
+import { CAP, type Command, type Report, TASKS, WORKERS } from './protocol.ts';
 import { rowText, Timeline } from './timeline.ts';
-import { Warnings } from './warnings.ts';
 
 /** @returns when every worker is ready, and none has begun */
 export async function prepare(
@@ -32,19 +31,21 @@ export async function prepare(
   const output = createOutput(() => block(timeline, monitor));
   cleanup.add(() => output.close());
   introduce(output, backend);
-  const warnings = new Warnings(output);
-  const reports = new Reports<Report>((report) => warnings.see(report));
+  const losses: Report[] = [];
+  const reports = new Reports<Report>((report) => {
+    if (report.is === 'lost') losses.push(report);
+  });
   const members = await spawn(backend, database, reports, cleanup);
-  return { members, reports, monitor, permits, timeline, warnings, output };
+  return { members, reports, monitor, permits, timeline, losses, output };
 }
 
 function introduce(output: Output, { label, where, data }: Backend): void {
-  const workers = Object.keys(CONFIGURED).length;
+  const workers = WORKERS.length;
   output.heading(
     `Holdfast: ${workers} workers with ${TASKS} tasks each share a database of limited capacity.`,
   );
   output.print(dim(`   Server: ${label}, ${where}`), dim(`           ${data}`));
-  output.print('   Each query needs a permit. An operator changes the limit at run time.');
+  output.print('   Each query needs a permit. Deployments and an operator change the limit.');
 }
 
 async function spawn(
@@ -54,10 +55,10 @@ async function spawn(
   cleanup: Cleanup,
 ): Promise<WorkerHandle<Command, Report>[]> {
   const script = new URL('./worker.js', import.meta.url);
-  const all = Object.entries(CONFIGURED).map(([name, limit]) => {
+  const all = WORKERS.map((name) => {
     const ready = reports.until('ready', name);
     const worker = new WorkerHandle<Command, Report>(name, script, reports);
-    worker.send({ do: 'open', url, prefix, limit, database: database.url });
+    worker.send({ do: 'open', url, prefix, database: database.url });
     return { worker, ready };
   });
   cleanup.add(() => Promise.all(all.map(({ worker }) => worker.kill())));

@@ -5,8 +5,7 @@ import type { LeaseLostReason } from 'holdfast';
 /** The one semaphore of this example: it limits concurrent database queries. */
 export const CAP = { name: 'database', ttlMs: 5_000 };
 export const TASKS = 6;
-/** What each worker process believes the limit to be. The last one was started with an old configuration. */
-export const CONFIGURED: Readonly<Record<string, number>> = { A: 4, B: 4, C: 4, D: 8 };
+export const WORKERS = ['A', 'B', 'C', 'D'];
 
 export type Command =
   | {
@@ -14,10 +13,11 @@ export type Command =
       url: string;
       /** Key prefix that isolates this run from other data on the server. */
       prefix: string;
-      limit: number;
       /** Address of the database. */
       database: string;
     }
+  /** Changes the limit that the worker's code passes, as a deployment would. */
+  | { do: 'configure'; limit: number }
   /** Starts `tasks` query loops. */
   | { do: 'work'; tasks: number }
   /** Finishes in-flight queries and stops. */
@@ -25,8 +25,7 @@ export type Command =
 
 export type WorkerEvent =
   | { is: 'ready' }
-  /** A `warning` event of the library. */
-  | { is: 'warned'; code: string; message: string }
+  | { is: 'configured' }
   /** A lease ended while its query ran. */
   | { is: 'lost'; reason: LeaseLostReason }
   | { is: 'stopped'; queries: number };

@@ -1,11 +1,11 @@
 /* The result of a run, as printed by `--json`. Times in ms. */
 
-/** From one `setLimit` to the next. */
+/** From one deployment or `setLimit` to the next. */
 export interface Change {
   /** 0: none was set. */
   from: number;
   to: number;
-  /** The latency of `setLimit`. */
+  /** How long the deployment or `setLimit` took. */
   answeredAfterMs: number;
   /** How many held a permit right after. */
   holders: number;
@@ -42,22 +42,17 @@ export interface Result {
   interrupted: number;
   lost: number;
   changes: Change[];
-  /** For each worker, the limit it was started with and its number of mismatch warnings. */
-  warnings: { worker: string; limit: number; times: number }[];
-  warning: string;
   timeline: Sample[];
   end: { limit: number | undefined; held: number; waiting: number };
   tookMs: number;
 }
 
 /** Describes the first violated invariant, if any. */
-export function findViolation({ changes, interrupted, lost, warnings, end }: Result): string | undefined {
-  const untold = warnings.filter(({ times }) => times !== 1);
+export function findViolation({ changes, interrupted, lost, end }: Result): string | undefined {
   return [
     ...changes.flatMap(brokenChange),
     interrupted > 0 && `${interrupted} queries were interrupted`,
     lost > 0 && `${lost} leases were lost`,
-    ...untold.map(({ worker, times }) => `${worker} got ${times} limit mismatch warnings instead of one`),
     end.held + end.waiting > 0 && `at the end ${end.held} permits were held and ${end.waiting} waited`,
   ].find((text) => text !== false);
 }

@@ -1,9 +1,9 @@
-/* The whole run: a server, workers, three limit changes, and shutdown. */
+/* The whole run: a server, workers, changes of the limit, and shutdown. */
 import { type Cleanup, machineNow, type OutputFactory, requireBackend } from '@holdfast/example-common';
+import { deployInVain, lower, type Measured, raise, start } from './changes.ts';
 import type { SceneContext } from './context.ts';
-import { lower, type Measured, raise, start } from './operator.ts';
 import { prepare } from './prepare.ts';
-import { CONFIGURED, TASKS } from './protocol.ts';
+import { TASKS } from './protocol.ts';
 import type { Change, Result } from './result.ts';
 import { HEADER } from './timeline.ts';
 
@@ -13,21 +13,15 @@ export async function run(createOutput: OutputFactory, cleanup: Cleanup): Promis
   const context = await prepare(backend, createOutput, cleanup);
   const changes = await operate(context);
   const { queries, end } = await stop(context);
-  const { monitor, warnings, timeline } = context;
+  const { monitor, losses, timeline } = context;
   return {
     server: backend.label,
     workers: context.members.length,
     tasks: TASKS,
     queries,
     interrupted: monitor.interrupted,
-    lost: warnings.lost,
+    lost: losses.length,
     changes,
-    warnings: Object.entries(CONFIGURED).map(([worker, limit]) => ({
-      worker,
-      limit,
-      times: warnings.times(worker),
-    })),
-    warning: warnings.first,
     timeline: timeline.rows,
     end,
     tookMs: machineNow() - startedAt,
@@ -44,26 +38,34 @@ async function operate(context: SceneContext): Promise<Change[]> {
     context.timeline.watch().catch((error: Error) => context.reports.fail(error));
   };
   const measured: Measured[] = [];
-  heading('1  The limit is 4', "   The limit stored by the operator overrides each worker's configuration.");
+  heading('1  The limit is 4', "   That is the limit in the workers' code.");
   measured.push(await start(context, 4, work));
   heading(
-    '2  The operator raises it to 10',
-    '   setLimit grants the new permits to waiters immediately, in FIFO order.',
+    '2  A deployment raises it to 10',
+    '   The first call with the new limit applies it for all workers.',
   );
-  measured.push(await raise(context, 4, 10));
+  measured.push(await raise(context, 4, 10, 'code'));
   heading(
     '3  The operator lowers it to 3',
     '   Holders keep their permits. Waiters are admitted once enough are released.',
   );
   measured.push(await lower(context, 10, 3));
-  heading('4  The operator raises it to 6');
-  measured.push(await raise(context, 3, 6));
+  heading(
+    '4  A deployment passes 8',
+    "   The operator's limit stays: no deployment ends it in its first day.",
+  );
+  measured.push(await deployInVain(context, 3, 8));
+  heading(
+    '5  The operator raises it to 6',
+    '   setLimit grants the new permits to waiters immediately, in FIFO order.',
+  );
+  measured.push(await raise(context, 3, 6, 'operator'));
   return measured.map((change) => change());
 }
 
 async function stop({ members, reports, timeline, permits, output }: SceneContext) {
   timeline.stop();
-  output.heading('5  The workers stop');
+  output.heading('6  The workers stop');
   const stopped = members.map(({ name }) => reports.until('stopped', name));
   for (const member of members) member.send({ do: 'stop' });
   const sent = (await Promise.all(stopped)).map(({ queries }) => queries);

@@ -10,15 +10,12 @@ export function summaryTable(result: Result): string {
   const table = new Table({ style: { head: [], border: [] }, colWidths: WIDTHS });
   for (const change of result.changes)
     table.push([title(change), change.to < change.from ? lowered(change) : raised(change)]);
-  table.push(
-    ['interrupted', interrupted(result)],
-    ['limit mismatch', warned(result)],
-    ['at the end', end(result)],
-  );
+  table.push(['interrupted', interrupted(result)], ['at the end', end(result)]);
   return table.toString();
 }
 
 function title({ from, to }: Change): string {
+  if (from === to) return `limit stays ${to}`;
   return from === 0 ? `limit ${to}` : `limit ${from} -> ${to}`;
 }
 
@@ -46,11 +43,6 @@ function lowered(change: Change): string {
 function interrupted({ interrupted, lost, queries }: Result): string {
   const text = `${interrupted} of ${queries} queries, ${lost} leases lost`;
   return interrupted + lost === 0 ? good(text) : bad(text);
-}
-
-function warned({ warnings }: Result): string {
-  const told = warnings.map(({ worker, limit, times }) => `${worker} (${limit}): ${times}`).join(', ');
-  return `warnings per worker (configured limit):\n${told}`;
 }
 
 function end({ end: { limit, held, waiting } }: Result): string {

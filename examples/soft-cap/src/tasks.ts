@@ -1,18 +1,19 @@
 /* Background tasks that never send a query without a permit. */
-import type { Holdfast, Semaphore, SemaphoreLease } from 'holdfast';
+import type { Holdfast, SemaphoreLease } from 'holdfast';
 import { CAP } from './protocol.ts';
 
 const WAIT_MS = 60_000;
 
 export class Tasks {
+  /** The limit in the code. The next call applies a change, unless an operator's limit overrides it. */
+  limit = 1;
   private readonly database: string;
-  private readonly permits: Semaphore;
+  private readonly holdfast: Holdfast;
   private readonly stopping = new AbortController();
 
-  /** @param limit applies only until a limit is stored with `setLimit` */
-  constructor({ database, holdfast, limit }: { database: string; holdfast: Holdfast; limit: number }) {
+  constructor({ database, holdfast }: { database: string; holdfast: Holdfast }) {
     this.database = database;
-    this.permits = holdfast.semaphore(CAP.name, { limit, ttlMs: CAP.ttlMs, waitMs: WAIT_MS });
+    this.holdfast = holdfast;
   }
 
   /** Until `stop()`. @returns how many queries they have sent */
@@ -29,7 +30,8 @@ export class Tasks {
     const { signal } = this.stopping;
     for (let sent = 0; ; sent++) {
       try {
-        await this.permits.use((lease) => this.query(lease), { signal });
+        const options = { limit: this.limit, ttlMs: CAP.ttlMs, waitMs: WAIT_MS };
+        await this.holdfast.semaphore(CAP.name, options).use((lease) => this.query(lease), { signal });
       } catch (error) {
         if (error === signal.reason) return sent; // the wait was cancelled; an in-flight query never is
         throw error;

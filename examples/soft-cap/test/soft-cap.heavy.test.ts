@@ -26,17 +26,11 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
       [0, 4],
       [4, 10],
       [10, 3],
+      [3, 3],
       [3, 6],
     ]);
     for (const change of result.changes) expectWithinLimit(change);
     expectDrained(result.changes[2] as Change);
-    expect(result.warnings.map(({ limit, times }) => [limit, times])).toEqual([
-      [4, 1],
-      [4, 1],
-      [4, 1],
-      [8, 1],
-    ]);
-    expect(result.warning).toContain('the limit 8 was requested, but 4 is stored and takes precedence');
     expect(result.end).toEqual({ limit: 6, held: 0, waiting: 0 });
     expectTimeline(result);
   });
@@ -71,7 +65,8 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     await server.command('SET', 'mine', 'untouched');
     const { code, stdout, stderr } = await start([], { REDIS_URL: server.url }).ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-    expect(stdout).toMatch(/6 more queries began within [\d.,]+ ms of calling setLimit\(10\)/);
+    expect(stdout).toMatch(/6 more queries began within [\d.,]+ ms of the deployment/);
+    expect(stdout).toMatch(/3 more queries began within [\d.,]+ ms of calling setLimit\(6\)/);
     expect(stdout).toMatch(/first waiter admitted when \d+ of \d+ had ended/);
     expect(stdout).toContain('Redis: limit 6, 0 held, 0 waiting');
     expect(stdout).not.toContain('\x1b');

@@ -15,10 +15,17 @@ const POLLING = { withinMs: 20_000, everyMs: 5 };
 /** A phase's figures, final once the next phase starts. */
 export type Measured = () => Change;
 
-/** Sets the initial limit before any worker starts. */
+/** Has every worker pass this limit from its next call on. */
+async function deploy({ members, reports }: SceneContext, limit: number): Promise<void> {
+  const configured = members.map(({ name }) => reports.until('configured', name));
+  for (const member of members) member.send({ do: 'configure', limit });
+  await Promise.all(configured);
+}
+
+/** Starts the workers with the first limit in their code. */
 export async function start(context: SceneContext, limit: number, work: () => void): Promise<Measured> {
   const phase = context.monitor.beginPhase(limit);
-  await context.permits.setLimit(limit);
+  await deploy(context, limit);
   const answeredAfterMs = machineNow() - phase.beganAt;
   context.monitor.setHolders([]);
   work();
@@ -27,18 +34,32 @@ export async function start(context: SceneContext, limit: number, work: () => vo
   return () => ({ ...figures(phase, 0), answeredAfterMs, servedAfterMs: null });
 }
 
-export async function raise(context: SceneContext, from: number, to: number): Promise<Measured> {
+export async function raise(
+  context: SceneContext,
+  from: number,
+  to: number,
+  by: 'code' | 'operator',
+): Promise<Measured> {
   const { monitor, permits, output } = context;
   const phase = monitor.beginPhase(to);
-  await permits.setLimit(to);
+  await (by === 'code' ? deploy(context, to) : permits.setLimit(to));
   const answeredAfterMs = machineNow() - phase.beganAt;
   await recordHolders(context);
   const servedAfterMs = (await begun(phase, to - from)) - phase.beganAt;
-  output.print(
-    `   ${to - from} more queries began within ${good(ms(servedAfterMs))} of calling setLimit(${to}).`,
-  );
+  const cause = by === 'code' ? 'the deployment' : `calling setLimit(${to})`;
+  output.print(`   ${to - from} more queries began within ${good(ms(servedAfterMs))} of ${cause}.`);
   await observe(phase, from);
   return () => ({ ...figures(phase, from), answeredAfterMs, servedAfterMs });
+}
+
+/** Deploys another limit while the operator's limit, `kept`, is in force. */
+export async function deployInVain(context: SceneContext, kept: number, deployed: number): Promise<Measured> {
+  const phase = context.monitor.beginPhase(kept);
+  await deploy(context, deployed);
+  const answeredAfterMs = machineNow() - phase.beganAt;
+  await recordHolders(context);
+  await observe(phase, kept);
+  return () => ({ ...figures(phase, kept), answeredAfterMs, servedAfterMs: null });
 }
 
 export async function lower(context: SceneContext, from: number, to: number): Promise<Measured> {
