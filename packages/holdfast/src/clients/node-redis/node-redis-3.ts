@@ -3,8 +3,9 @@
  * callback API, so they share no code with the later ones.
  */
 
-import { type Client, type Command, wireArguments } from '../client.ts';
+import type { Client, Command } from '../client.ts';
 import { checkedPrefix } from '../client-error.ts';
+import { concealedArguments } from '../conceal.ts';
 import type { Emitter } from '../drops.ts';
 import type { Link, LinkEvents } from '../link.ts';
 import { Subscriptions } from '../subscriptions.ts';
@@ -45,8 +46,14 @@ interface NodeRedis3Options {
  * const holdfast = new Holdfast(fromNodeRedis3(client), { prefix: 'lock' });
  */
 export function fromNodeRedis3(client: NodeRedis3Like): Client {
-  const send = ({ name, ...rest }: Command) =>
-    promised((callback) => client.send_command(name, wireArguments(rest as Command), callback));
+  // With this option, the reply to a command with a concealed argument comes as Buffers.
+  const { detect_buffers: detectsBuffers } = client.options as { detect_buffers?: boolean };
+  const send = (command: Command) =>
+    promised((callback) =>
+      client.send_command(command.name, concealedArguments(command), (error, reply) =>
+        callback(error, detectsBuffers ? asText(reply) : reply),
+      ),
+    );
   return {
     kind: 'node-redis 3',
     keyPrefix: checkedPrefix(client.options.prefix),
@@ -77,6 +84,11 @@ export function fromNodeRedis3(client: NodeRedis3Like): Client {
     },
     detach() {},
   };
+}
+
+function asText(reply: unknown): unknown {
+  if (Array.isArray(reply)) return reply.map(asText);
+  return Buffer.isBuffer(reply) ? reply.toString() : reply;
 }
 
 function promised(call: (callback: Callback) => unknown): Promise<unknown> {

@@ -9,29 +9,39 @@ import { leaseValue } from '../../protocol/holder-id.ts';
 import { type Results, type Role, type Snapshot, UNDECODABLE } from '../guard.ts';
 import { type AcquireReply, isGrant } from '../target.ts';
 import { rows } from './replies.ts';
+import type { ScriptCall } from './script-call.ts';
 import type { ScriptRequest, ScriptRunner } from './script-runner.ts';
 
 /**
- * Appends the commands to the script's own keys and arguments. Each begins with its layout, in which `k`
- * stands for a key and `a` for an argument: `SET x 1` adds the key 'x', and the arguments 'ka SET' and '1'.
+ * Appends the commands to the script's own keys and arguments, and returns what its call has to say of them.
+ * All words but the keys are packed into one argument, since concealing each of them from traces would double
+ * the client's work. `SET x 1` adds the key 'x', and the argument 'ka3:SET1:1'.
  */
 export function appendCommands(
   keys: string[],
   args: string[],
   commands: readonly Guarded[],
   role: Role,
-): void {
+): Pick<ScriptCall, 'values' | 'packedWords'> {
+  let text = '';
+  let valueCount = 0;
   for (const one of commands) {
-    const layout = one.layout ?? 'k'.repeat(one.keys.length) + 'a'.repeat(one.args.length);
     keys.push(...one.keys);
-    args.push(`${layout} ${one.command}`, ...one.args);
+    text += (one.layout ?? 'k'.repeat(one.keys.length) + 'a'.repeat(one.args.length)) + packed(one.command);
+    for (const arg of one.args) text += packed(arg);
+    valueCount += one.args.length;
   }
-  if (role.of !== 'writes' || role.expiring.length === 0) return;
+  // The lengths have to be right with any client, however it would encode half of a surrogate pair.
+  text = text.toWellFormed();
+  args.push(text);
   // List the written keys that may have expired since they were read: see `protocol/expiring-keys.ts`.
-  args.push('expiring');
-  for (const { index, atMs, keepsExpiry, isCombined } of role.expiring)
+  const expiring = role.of === 'writes' ? role.expiring : [];
+  for (const { index, atMs, keepsExpiry, isCombined } of expiring)
     args.push(String(index), atMs, keepsExpiry ? '1' : '0', isCombined ? '1' : '0');
+  return { values: valueCount > 0 ? [text] : undefined, packedWords: commands.length + valueCount };
 }
+
+const packed = (word: string): string => `${Buffer.byteLength(word)}:${word}`;
 
 /**
  * Decodes the results of the commands. The replies of `guard()` stay as the client has returned them.
@@ -92,9 +102,9 @@ export function acquireAndRead(
 ): Promise<AcquireReply> {
   const { reads } = snapshot;
   snapshot.taken = undefined;
-  appendCommands(keys, args, reads, READS);
+  const { values, packedWords } = appendCommands(keys, args, reads, READS);
   const parse = (raw: unknown) => parseAcquire((raw as unknown[])[0]);
-  return runner.run({ script, keys, args, limits, subject, parse, lateGrant }, (raw) => {
+  return runner.run({ script, keys, args, values, packedWords, limits, subject, parse, lateGrant }, (raw) => {
     const reply = parse(raw);
     // If `snapshot.reads` was replaced, the transaction's acquire has ended, and nobody wants the results.
     if (isGrant(reply) && snapshot.reads === reads) {
