@@ -1,4 +1,4 @@
-/** What the adapters use to reject a client that Holdfast cannot work with, when an instance is created. */
+/** What the adapters use to reject a client that Holdfast cannot work with. */
 
 /** An error about the client that the user passed. Its message says what to pass instead. */
 export function clientError(message: string): TypeError & { code: string } {

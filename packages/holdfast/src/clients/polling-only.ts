@@ -1,4 +1,4 @@
-/** Stands in for pub/sub in the adapters for Upstash and for node-redis's multi-database client. */
+/** Stands in for pub/sub in the adapter for Upstash. */
 
 import { PollingOnlyError, type Subscriber } from './client.ts';
 

@@ -18,7 +18,6 @@ import {
 } from '../../../testkit/src/index.ts';
 import { recogniseClient } from '../../src/clients/index.ts';
 import { Holdfast } from '../../src/index.ts';
-import { recorded } from '../behaviour/support/events.ts';
 import { clients } from '../suites/clients.ts';
 import { glide } from '../suites/glide.ts';
 import { extendedUnless, NIGHTLY } from '../suites/tiers.ts';
@@ -85,12 +84,6 @@ const VERSIONS: Record<string, () => Promise<Library>> = {
 const KEYS = ['Zoe', 'Zoë', '口座🔒', '\ud800', '', Buffer.from('Chloë'), Buffer.from([0xff, 0, 0xc3])];
 
 /** The codes of the warnings about caches during a few calls. */
-async function warningsOf(holdfast: Holdfast): Promise<string[]> {
-  const warnings = recorded(holdfast, 'warning');
-  for (let i = 0; i < 5; i++) await holdfast.lock('price').use(() => {});
-  return warnings.filter(({ message }) => /cache/i.test(message)).map(({ code }) => code);
-}
-
 describe.each(Object.entries(DEPLOYMENTS))('%s', (kind, start) => {
   let deployment: Deployment;
   beforeAll(async () => {
@@ -146,10 +139,6 @@ describe.each(Object.entries(DEPLOYMENTS))('%s', (kind, start) => {
         }
       });
 
-      test('a cache that Holdfast can empty gets no warning', async () => {
-        expect(await warningsOf((await connect(await load())).holdfast)).toEqual([]);
-      });
-
       if (version !== '5')
         test('the lock has the same keyPrefix as the data', async () => {
           const { holdfast, client } = await connect(await load(), 'café:');
@@ -164,37 +153,50 @@ describe.each(Object.entries(DEPLOYMENTS))('%s', (kind, start) => {
 describe.each(['6', '5'])('the connections of node-redis %s', (version) => {
   const redis = version === '6' ? redis6 : (redis5 as unknown as Library);
   const OPTIONS = [
-    { options: { RESP: 3, clientSideCache: { ttl: 0, maxEntries: 0 } }, codes: ['HOLDFAST_STALE_CACHE'] },
-    { options: { RESP: 3 }, codes: [] },
+    { options: { RESP: 3, clientSideCache: { ttl: 0, maxEntries: 0 } }, outcome: 'ERR_HOLDFAST_CLIENT' },
+    { options: { RESP: 3 }, outcome: 'ran' },
   ] as const;
 
-  async function warningsWith(...all: object[]): Promise<string[]> {
+  /** Makes each call the first of a new instance, and checks that it leaves its lock free. */
+  async function outcomesWith(...all: object[]): Promise<Set<unknown>> {
     await Promise.all(all.map((one) => (one as Reader).on('error', () => {}).connect()));
     onTestFinished(async () => void (await Promise.all(all.map((one) => (one as Reader).destroy()))));
-    await using holdfast = new Holdfast(all, { prefix: false, ...PATIENT });
-    return await warningsOf(holdfast);
+    const work = () => 'ran';
+    const calls: ((holdfast: Holdfast) => Promise<unknown>)[] = [
+      (one) => one.lock('price').use(work),
+      (one) => one.lock('price', { waitMs: Infinity }).use(work),
+      (one) => one.semaphore('seats', { limit: 1 }).use(work),
+      (one) => one.all(['price', 'stock']).use(work),
+    ];
+    const outcomes = new Set<unknown>();
+    for (const call of calls) {
+      await using holdfast = new Holdfast(all, { ...PATIENT, prefix: 'lock' });
+      outcomes.add(await call(holdfast).catch((error) => error.code));
+      await eventually(async () => !(await holdfast.inspect('price')).held);
+    }
+    return outcomes;
   }
 
   test.each(OPTIONS)(
-    'in a pool with $options cause the warnings $codes',
+    'in a pool with $options: $outcome',
     extendedUnless(version === '6'),
-    async ({ options, codes }) => {
+    async ({ options, outcome }) => {
       const servers = await startServers(3, {});
       onTestFinished(async () => void (await Promise.all(servers.map((one) => one.shutdown()))));
       const pools = () => servers.map(({ url }) => redis.createClient({ url, ...options }).createPool());
-      expect(await warningsWith(...pools().slice(0, 1))).toEqual(codes);
-      expect(await warningsWith(...pools())).toEqual(codes);
+      expect(await outcomesWith(...pools().slice(0, 1))).toEqual(new Set([outcome]));
+      expect(await outcomesWith(...pools())).toEqual(new Set([outcome]));
     },
   );
 
   test.each(OPTIONS)(
-    'in a Sentinel client with $options cause the warnings $codes',
+    'in a Sentinel client with $options: $outcome',
     { tags: ['extended'] },
-    async ({ options, codes }) => {
+    async ({ options, outcome }) => {
       const deployment = await (DEPLOYMENTS.Sentinel as () => Promise<Deployment>)();
       onTestFinished(async () => void (await deployment.shutdown()));
       const all = deployment.create(redis, { RESP: 3, nodeClientOptions: options });
-      expect(await warningsWith(...all)).toEqual(codes);
+      expect(await outcomesWith(...all)).toEqual(new Set([outcome]));
     },
   );
 });

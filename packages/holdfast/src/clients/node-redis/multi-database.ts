@@ -1,16 +1,16 @@
 /**
- * Recognises the clients of node-redis's `createMultiDbClient` and its variants for pools, clusters and
- * Sentinel, so that Holdfast can warn of them. Such a client imitates an ordinary one, but switches between
- * independent databases.
+ * Rejects the clients of node-redis's `createMultiDbClient` and its variants for pools, clusters and Sentinel.
+ * Such a client imitates an ordinary one, but switches between independent databases.
  */
-
-export const MULTI_DATABASE_RISK =
-  "node-redis's multi-database client is unsafe for locks: each process fails over by itself, so two processes can use different databases and hold the same lock; give Holdfast an ordinary client of one database, or one client for each server of a quorum (docs/guides/redlock.md)";
+import { clientError } from '../client-error.ts';
 
 /**
  * Looks for the private field `_mgr`. The only public sign is the result of `duplicate()`, but that call
  * creates a client for each database, and throws with some options.
  */
-export function isMultiDatabase(client: object): boolean {
-  return '_mgr' in client;
+export function assertOneDatabase(client: object): void {
+  if ('_mgr' in Object(client))
+    throw clientError(
+      "client: node-redis's multi-database client is unsafe for locks: each process fails over by itself, so two processes can use different databases and hold the same lock; give Holdfast an ordinary client of one database, or one client for each server of a quorum (docs/guides/redlock.md)",
+    );
 }
