@@ -31,6 +31,16 @@ describe('URL formats', () => {
     await works(`redis://default:${ENCODED}@127.0.0.1:${server.port}`);
   });
 
+  test('?ssl=true is refused, and ?family= decides how the host is resolved', async () => {
+    const server = await startServer();
+    cleanups.push(() => server.shutdown());
+    const refusal = { code: 64, stdout: '', stderr: expect.stringContaining('use rediss:// for TLS') };
+    expect(await run(`${server.url}?ssl=true`, TOKEN)).toEqual(refusal);
+    await works(`redis://localhost:${server.port}?family=4`);
+    // The server listens only on 127.0.0.1.
+    expect(await run(`redis://localhost:${server.port}?family=6`, ['show', 'x'])).toMatchObject({ code: 69 });
+  });
+
   test('quoted, padded and abbreviated URLs from .env files', async () => {
     const server = await startServer();
     cleanups.push(() => server.shutdown());
@@ -224,8 +234,11 @@ describe('parseAddress', () => {
     ['valkeys://h', { tls: true, display: 'rediss://h' }],
     ['\ufeff“redis://h/2”,\r\n', { db: 2 }],
     ['localhost:7', { hosts: [{ host: 'localhost', port: 7 }] }],
-    ['redis://h/2?db=2&family=6', { db: 2 }],
-    ['redis://h:/02#x', { hosts: [{ host: 'h', port: 6379 }], db: 2 }],
+    ['redis://h/2?db=2&family=6', { db: 2, family: 6 }],
+    ['redis-cluster://h?family=0&ssl=false', { family: 0, tls: false }],
+    ['rediss://h?ssl=True', { tls: true }],
+    ['unix:///s?db=2', { path: '/s', db: 2 }],
+    ['redis://h:/02', { hosts: [{ host: 'h', port: 6379 }], db: 2 }],
   ])('%s', (url, address) => {
     expect(parseAddress(url, '')).toMatchObject(address);
   });
@@ -233,7 +246,18 @@ describe('parseAddress', () => {
   test.each([
     ['redis://h?db=2', /put \/2 after the host/],
     ['redis://h/2/', /unexpected path after the database number/],
-    ['redis://h?keyPrefix=a:', /some clients ignore \?keyPrefix=/],
+    ['redis://h?keyPrefix=a:', /unsupported parameter \?keyPrefix=/],
+    ['rediss://h?ssl=false', /ignore \?ssl=/],
+    ['redis://h?tls=true', /use rediss:/],
+    ['rediss://h?ssl_cert_reqs=none', /unsupported parameter \?ssl_cert_reqs=/],
+    ['redis://h?db=0?ssl=true', /ignore \?db=/],
+    ['redis://h?family=5', /unsupported parameter \?family=/],
+    ['redis-cluster://h?family=6', /unsupported parameter \?family=/],
+    ['redis-cluster://h:6380,ssl=true', /setting among the hosts/],
+    ['redis://h#insecure', /after #/],
+    ['redis://h?s3cret', /unsupported parameter; remove it$/],
+    ['unix:///s?ssl=true', /use rediss:/],
+    ['unix:///s?db=1&db=2', /unsupported parameter \?db=/],
     ['redis-cluster://h/2', /supports only database 0/],
     ['unix:///s?database=2', /\?db=N/],
     // ioredis would treat /2 as a socket path.

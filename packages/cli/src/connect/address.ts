@@ -1,4 +1,4 @@
-/** Parses server URLs. */
+/** Parses server URLs. Every part of one is either used or refused. */
 import { type Failure, usage } from '../format/failure.ts';
 import { registerSecret } from '../format/redact.ts';
 import { findPlaceholder, normalizeScheme, trimUrl } from './normalize.ts';
@@ -22,6 +22,8 @@ export interface Address extends Credentials {
   readonly tls: boolean;
   readonly hosts: readonly HostPort[];
   readonly db: number;
+  /** The IP version to which a host name is resolved, or 0 for either. */
+  readonly family: number;
   /** The path of a unix socket. */
   readonly path: string | undefined;
   /** The Sentinel master name. */
@@ -66,7 +68,8 @@ function schemeOf(url: string, invalid: Invalid): [scheme: string, rest: string]
 }
 
 function parseTcp(common: Common, scheme: string, location: string, invalid: Invalid): Address {
-  const [target = '', query = ''] = location.replace(/#.*/s, '').split('?');
+  if (location.includes('#')) throw invalid('unexpected text after #; remove it');
+  const [target, query] = splitQuery(location);
   const [hostList = '', ...path] = target.split('/');
   const isSentinel = scheme.endsWith('sentinel');
   const hosts = hostList.split(',').map((one) => parseHostPort(one, isSentinel ? 26_379 : 6_379, invalid));
@@ -76,25 +79,34 @@ function parseTcp(common: Common, scheme: string, location: string, invalid: Inv
   if (master === '') throw invalid('missing master name; expected redis-sentinel://HOST:PORT/MASTER');
   if (path.length > 1) throw invalid('unexpected path after the database number');
   const db = parseDb(path[0], invalid);
-  checkQuery(query, db, invalid);
   const isCluster = scheme.endsWith('cluster');
   if (isCluster && db > 0) throw invalid('Redis Cluster supports only database 0');
   const kind = isSentinel ? 'sentinel' : isCluster ? 'cluster' : 'server';
-  return { ...common, kind, hosts, db, path: undefined, master };
+  const family = kind === 'server' ? Number(/^[46]$/.exec(query.get('family') ?? '') ?? 0) : 0;
+  return checkQuery({ ...common, kind, hosts, db, family, path: undefined, master }, query, invalid);
+}
+
+function splitQuery(location: string): [target: string, query: URLSearchParams] {
+  const [target = '', ...query] = location.split('?');
+  return [target, new URLSearchParams(query.join('?'))];
 }
 
 /**
- * Query parameters that ioredis uses and node-redis ignores. With them, two programs with the same URL could
- * use different locks, so they are refused.
+ * Accepts only parameters that agree with the address as it will be used. Clients differ in which ones they
+ * read, so with any other, two programs with the same URL could use different locks, or no TLS.
  */
-const AMBIGUOUS_PARAMS = /^(database|keyPrefix|username|host|port|path|tls|name)$/i;
-
-function checkQuery(query: string, db: number, invalid: Invalid): void {
-  for (const [key, value] of new URLSearchParams(query)) {
-    if (key === 'db' && value !== String(db))
+function checkQuery(address: Address, query: URLSearchParams, invalid: Invalid): Address {
+  const used = new Map(Object.entries({ db: address.db, family: address.family, ssl: address.tls }));
+  for (const [key, value] of query) {
+    if (used.has(key) && value.toLowerCase() === String(used.get(key))) continue;
+    if (key === 'db' && address.kind !== 'socket')
       throw invalid(`some clients ignore ?db=${value}; put /${value} after the host instead`);
-    if (AMBIGUOUS_PARAMS.test(key)) throw invalid(`some clients ignore ?${key}=; remove it`);
+    if (/^(ssl|tls)$/i.test(key))
+      throw invalid(`some clients ignore ?${key}=; remove it, and use rediss:// for TLS`);
+    // Any other text may be a part of a password.
+    throw invalid(`unsupported parameter${/^[a-z_]+$/i.test(key) && value ? ` ?${key}=` : ''}; remove it`);
   }
+  return address;
 }
 
 const ANONYMOUS: Credentials = { username: undefined, password: undefined };
@@ -119,21 +131,17 @@ function decoded(text: string, invalid: Invalid): string {
 }
 
 function socket(common: Common, location: string, invalid: Invalid): Address {
-  const [path = '', query = ''] = location.split('?');
+  const [path, query] = splitQuery(location);
   if (!path.startsWith('/')) throw invalid('the socket path must be absolute, as in unix:///run/redis.sock');
-  const { db, ...others } = Object.fromEntries(new URLSearchParams(query));
-  if ('database' in others) throw invalid('use ?db=N to select the database of a socket');
-  return {
-    ...common,
-    kind: 'socket',
-    path: decoded(path, invalid),
-    hosts: [],
-    db: parseDb(db, invalid),
-    master: undefined,
-  };
+  if (query.has('database')) throw invalid('use ?db=N to select the database of a socket');
+  const db = parseDb(query.get('db') ?? undefined, invalid);
+  const place = { kind: 'socket', path: decoded(path, invalid), hosts: [], master: undefined } as const;
+  return checkQuery({ ...common, ...place, db, family: 0 }, query, invalid);
 }
 
 function parseHostPort(text: string, defaultPort: number, invalid: Invalid): HostPort {
+  // In a list of hosts, a setting such as `ssl=true` would pass for one that is down.
+  if (text.includes('=')) throw invalid('unexpected setting among the hosts; remove it');
   const [, host, port] = /^(\[[\da-fA-F:.]+\]|[^:[\]\s]+)(?::(\d{0,5}))?$/.exec(text) ?? [];
   if (host === undefined)
     throw invalid(/^[^:]+:/.test(text) ? 'invalid port; a password must come before the @' : 'missing host');

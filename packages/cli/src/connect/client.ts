@@ -186,7 +186,7 @@ function create(
   discoveryMs: number,
   overrides: Options,
 ): Client {
-  const { kind, hosts, db, path, tls, username, password, master } = address;
+  const { kind, hosts, db, family, path, tls, username, password, master } = address;
   const [first] = hosts;
   const common: Options = {
     ...(username !== undefined && { username }),
@@ -231,7 +231,7 @@ function create(
       ...(tls && { enableTLSForSentinelMode: true }),
     });
   if (path !== undefined) return new Redis({ ...common, path });
-  return new Redis({ ...common, ...(first && { host: first.host, port: first.port }) });
+  return new Redis({ ...common, family, ...(first && { host: first.host, port: first.port }) });
 }
 
 function isSelectError(error: Error & { command?: { name?: string } }): boolean {
