@@ -17,13 +17,18 @@ const findBinary = (): string | undefined =>
 
 export const hasTwemproxy = (): boolean => findBinary() !== undefined;
 
-export async function startTwemproxy(servers: readonly { readonly port: number }[]): Promise<Twemproxy> {
+/** By default, twemproxy ignores hash tags. */
+export async function startTwemproxy(
+  servers: readonly { readonly port: number }[],
+  { hashTags = false } = {},
+): Promise<Twemproxy> {
   const [port, statsPort] = [await freePort(), await freePort()];
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-twemproxy-'));
   trackFolder(folder);
   const config = join(folder, 'pool.yml');
   const shards = servers.map((server, i) => `   - 127.0.0.1:${server.port}:1 shard${i}\n`).join('');
-  writeFileSync(config, `pool:\n  listen: 127.0.0.1:${port}\n  redis: true\n  servers:\n${shards}`);
+  const tags = hashTags ? '  hash_tag: "{}"\n' : '';
+  writeFileSync(config, `pool:\n  listen: 127.0.0.1:${port}\n  redis: true\n${tags}  servers:\n${shards}`);
   // Only root can write to Debian's default paths.
   const files = ['-o', join(folder, 'log'), '-p', join(folder, 'pid')];
   const { command, args } = dyingWithParent({

@@ -172,7 +172,7 @@ describe.each(['6', '5'])('the connections of node-redis %s', (version) => {
     for (const call of calls) {
       await using holdfast = new Holdfast(all, { ...PATIENT, prefix: 'lock' });
       outcomes.add(await call(holdfast).catch((error) => error.code));
-      await eventually(async () => !(await holdfast.inspect('price')).held);
+      await eventually(async () => (await holdfast.inspect('price')).state === 'free');
     }
     return outcomes;
   }
