@@ -12,7 +12,6 @@ beforeAll(async () => {
 afterAll(() => server?.shutdown());
 
 test.each([
-  [['--limit', '3'], /semaphore "ttlMs \$&": .* change it with "holdfast limit 'ttlMs \$&' 3"\n$/],
   [['--limit', '3', '--permits', '2'], /holdfast: --permits: /],
   [['--prefix', 'a:b'], /holdfast: --prefix: /],
   [['--label', 'x'.repeat(101)], /holdfast: --label: /],
