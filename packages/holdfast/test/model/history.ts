@@ -55,6 +55,8 @@ export interface Hold extends Span {
   renewing: boolean;
   /** The last time at which `isHeld` was true. */
   heldAt: number;
+  /** When the lease would have expired, as of `heldAt`. */
+  validUntil: number;
   lost?: LeaseLostReason;
   detached?: { readonly ttlMs: number; readonly validUntil: number };
 }

@@ -47,6 +47,7 @@ export class Recorder {
       from: now(),
       to: Infinity,
       heldAt: -Infinity,
+      validUntil: -Infinity,
     };
     this.history.holds.push(hold);
     this.#open.set(lease, hold);
@@ -69,7 +70,8 @@ export class Recorder {
   /** Reads the clock first, so a pause in between cannot make a hold look longer than it was. */
   sample(): void {
     const at = now();
-    for (const [lease, hold] of this.#open) if (lease.isHeld) hold.heldAt = at;
+    for (const [lease, hold] of this.#open)
+      if (lease.isHeld) Object.assign(hold, { heldAt: at, validUntil: at + lease.remainingMs() });
   }
 
   #close(lease: Lease, verb: string): void {

@@ -121,7 +121,8 @@ describe.each([
     run(async (open, pass) => {
       const text = (await open().lock('a', LIMITS).acquire()).detach({ ttlMs: DETACHED_MS });
       await open().adopt(text, { maxHoldMs: 3_000 });
-      await pass(4_000);
+      // Its cooldown is half as long again.
+      await pass(5_500);
       expect(await open().lock('a').tryAcquire()).toBeDefined();
     }));
 });

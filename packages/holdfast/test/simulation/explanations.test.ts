@@ -100,46 +100,6 @@ test('a warning listener may cancel the wait whose grant has expired', () =>
     expect(sent).toHaveLength(count);
   }));
 
-test("a wait says so if it cannot outlast a dead holder's cooldown, and only then", () =>
-  inVirtualTime(async (open) => {
-    const [dying, { holdfast }] = [open(), open()];
-    const warnings = recorded(holdfast, 'warning');
-    const options = { ttlMs: 1_000, cooldownMs: 2_000 };
-    await dying.holdfast.lock('job', options).acquire();
-    const lock = holdfast.lock('job', options);
-    for (const waitMs of [0, 3_500])
-      await expect(lock.acquire({ waitMs })).rejects.toThrow('others hold it;');
-    expect(warnings).toEqual([]);
-    dying.cut();
-    for (const one of [lock, holdfast.all([lock, 'till'])])
-      await expect(one.acquire({ waitMs: 800 })).rejects.toThrow('3000 ms (ttlMs plus cooldownMs)');
-    expect(warnings).toMatchObject([{ code: 'HOLDFAST_WAIT_TOO_SHORT' }]);
-  }));
-
-test('a busy semaphore does not blame a dead holder, unless one lease can block it', () =>
-  inVirtualTime(async (open) => {
-    const { holdfast } = open();
-    const warnings = recorded(holdfast, 'warning');
-    const full = async (name: string, limit: number, options: { limit?: number } = { limit }) => {
-      await open().holdfast.semaphore(name, { limit }).acquire(limit);
-      return holdfast.semaphore(name, { ...options, ttlMs: 1_000, cooldownMs: 2_000, waitMs: 800 });
-    };
-    const busy = [
-      await full('a', 5),
-      await full('b', 5, {}),
-      holdfast.all([await full('c', 2)], { waitMs: 800 }),
-    ];
-    for (const one of busy) {
-      const error = await one.acquire().catch((caught: Error) => caught);
-      expect(error).toMatchObject({
-        name: 'AcquireTimeoutError',
-        message: expect.not.stringContaining('dies'),
-      });
-    }
-    expect(warnings.map(({ code }) => code)).not.toContain('HOLDFAST_WAIT_TOO_SHORT');
-    await expect((await full('d', 1)).acquire()).rejects.toThrow('3000 ms (ttlMs plus cooldownMs)');
-  }));
-
 test('a drain names ten locks at most, and none if it ends in time or is cut short', () =>
   inVirtualTime(async (open) => {
     const drain = async (drainMs: number, closesAgain = false) => {

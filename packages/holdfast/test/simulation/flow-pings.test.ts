@@ -190,7 +190,9 @@ describe('a group', () => {
       void outcomeOf(busy.acquire());
       await sleep(100);
       await fallBehind(world, locks(holdfast, { waitMs: 100 }), 1_000);
-      await Promise.all(world.burst(300, () => busy.acquire({ ttlMs: 12_345, waitMs: 2_000 })));
+      await Promise.all(
+        world.burst(300, () => busy.acquire({ ttlMs: 12_345, cooldownMs: 0, waitMs: 2_000 })),
+      );
       const first = world.sent.find(({ tail }) => tail?.includes('12345'));
       const group = world.sent.filter((command) => sentAt.get(command) === sentAt.get(first));
       expect(group.map((command) => (isPing(command) ? 'ping' : 'call')).join()).toMatch(

@@ -5,6 +5,7 @@
 import RedisMock from 'ioredis-mock';
 import { describe, expect, test } from 'vitest';
 import type { AcquireOptions, Holdfast, Lease } from '../../src/index.ts';
+import { cooldownFor } from '../model/model.ts';
 import { now, sleep } from '../model/time.ts';
 import { inMemory, type OpenInMemory } from './in-memory.ts';
 
@@ -116,7 +117,7 @@ const PRIMITIVES: Primitive[] = [
     name: 'singleFlight',
     use: (holdfast, options, work) => holdfast.singleFlight('a', work, options),
     rival: lock('a'),
-    lacks: ['localTurns', 'renew', 'minHoldMs', 'cooldownMs'],
+    lacks: ['localTurns', 'renew', 'minHoldMs'],
   },
 ];
 
@@ -138,7 +139,8 @@ const outcomeOf = (call: Promise<unknown>) =>
 
 describe.each(CELLS)('%s', (_, primitive, options, waits) => {
   const { use, rival, obstacle = rival, capacity = 1 } = primitive;
-  const { minHoldMs = 0, maxHoldMs = Infinity, cooldownMs = 0, renew = true } = options;
+  const { minHoldMs = 0, maxHoldMs = Infinity, renew = true } = options;
+  const cooldownMs = cooldownFor({ ...options, ttlMs: TTL_MS });
   const leaseMs = Math.min(TTL_MS, maxHoldMs);
 
   async function setUp(open: OpenInMemory) {

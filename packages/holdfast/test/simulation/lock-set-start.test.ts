@@ -1,6 +1,7 @@
 /** The time limits of an `all()` count from the moment at which it has every part. */
 import { describe, expect, test } from 'vitest';
 import type { Holdfast } from '../../src/index.ts';
+import { cooldownFor } from '../model/model.ts';
 import { inVirtualTime, sleep } from './distant.ts';
 
 async function occupy(holdfast: Holdfast, name: string, ms: number): Promise<void> {
@@ -38,8 +39,8 @@ describe.each([150, 1_800, 4_500])('after waiting %d ms for its second lock', (b
       expect(leases.isHeld).toBe(true);
       await sleep(options.renew ? 40 : 220);
       expect(leases.leases.map(({ lost }) => lost?.reason)).toEqual(['max-hold', 'max-hold']);
-      // The server keeps a lease a ninth longer than `maxHoldMs`, as a margin for drift.
-      await sleep(220);
+      // The server keeps a lease a ninth longer than `maxHoldMs`, as a margin for drift, and then for its cooldown.
+      await sleep(220 + cooldownFor({ ...options, maxHoldMs: 2_000 }));
       expect((await other.inspect('a')).state).toBe('free');
     }),
   );

@@ -5,6 +5,7 @@ import { sleep } from '../model/time.ts';
 import { inMemory } from './in-memory.ts';
 
 const TTL_MS = 3_000;
+const COOLDOWN_MS = TTL_MS / 2;
 
 describe.each([
   { kind: 'lock', of: (holdfast: Holdfast) => holdfast.lock('till') },
@@ -43,7 +44,8 @@ describe.each([
       const next = await of(rival).acquire();
       expect(lease.isHeld).toBe(false);
       expect(next.fencingToken).toBeGreaterThan(lease.fencingToken);
-      expect(performance.now() - startedAt).toBeLessThan(TTL_MS + 500);
+      expect(performance.now() - startedAt).toBeGreaterThan(TTL_MS + COOLDOWN_MS - 150);
+      expect(performance.now() - startedAt).toBeLessThan(TTL_MS + COOLDOWN_MS + 500);
     }),
   );
 
@@ -55,11 +57,13 @@ describe.each([
       expect(first.isHeld).toBe(false);
     }));
 
-  test('is free at once for a later caller if a turn has expired and is never released', () =>
+  test('is free for a later caller after the cooldown if a turn has expired and is never released', () =>
     inMemory(async (open) => {
       const holdfast = open({ localTurns: true, ttlMs: TTL_MS });
       (await of(holdfast).acquire()).stopRenewing();
       await sleep(TTL_MS + 100);
+      expect(await of(holdfast).tryAcquire()).toBeUndefined();
+      await sleep(COOLDOWN_MS);
       expect((await of(holdfast).acquire({ waitMs: 100 })).isHeld).toBe(true);
     }));
 

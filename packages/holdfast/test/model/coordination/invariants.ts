@@ -4,11 +4,12 @@
  */
 import type { Span } from '../history.ts';
 import { SLACK_MS, type Violation, type Violations } from '../invariants.ts';
-import { CLOCK_MS, SETTLED_MS } from '../model.ts';
+import { CLOCK_MS, cooldownFor, SETTLED_MS } from '../model.ts';
 import { UNMEASURED_MS } from '../stall-meter.ts';
+import { isStopping } from '../stopping.ts';
 import type { Call, RecipeLog, Run, Tenure } from './log.ts';
 
-const DEFAULT_WAIT_MS = 10_000;
+const DEFAULT_WAIT_MS = 17_000;
 /** A round trip that is too short for the stall meter to notice. */
 const ROUND_TRIP_MS = 60;
 
@@ -53,6 +54,18 @@ function* exclusion(log: RecipeLog): Violations {
       if (token <= (tenures[i - 1]?.token ?? 0)) yield [`the tokens of ${what} do not grow`, id];
     }
   }
+}
+
+function* stopping(log: RecipeLog): Violations {
+  const { history, runs, terms } = log;
+  for (const run of runs.filter((one) => !isEvicted(log, one)))
+    for (const { id, from } of runs)
+      if (isStopping(history, { ...run, abortedAt: run.lostAt }, history.scenario.options, from))
+        yield ['a run began beside one that was stopping', `${id} beside ${run.id}`];
+  for (const term of terms)
+    for (const { id, from } of terms)
+      if (isStopping(history, term, term.campaign, from))
+        yield ['a term began beside one that was stopping', `${id} beside ${term.id}`];
 }
 
 function* outcomes(log: RecipeLog): Violations {
@@ -214,11 +227,13 @@ function* deadlines(log: RecipeLog): Violations {
 function* progress(log: RecipeLog): Violations {
   const { history, runs } = log;
   const { encodeMs = 0, options } = history.scenario;
-  // The server lets a lease expire a little later than its holder does.
-  const taken = runs.map(({ from, to, lostAt }) => ({
-    from,
-    to: Math.min(to + encodeMs, lostAt + options.ttlMs / 10),
-  }));
+  const taken = runs.map((run) => {
+    const { from, to, lostAt } = run;
+    if (lostAt === Infinity) return { from, to: to + encodeMs };
+    // `close()` leaves the lease to expire. The server lets that happen a little later than the holder does.
+    const expiresAt = lostAt + (closedAt(log, run) <= lostAt ? options.ttlMs : options.ttlMs / 10);
+    return { from, to: expiresAt + cooldownFor(options) };
+  });
   for (const call of log.calls.filter(({ to }) => calmUntil(log, to) && history.evictions.length === 0)) {
     let freeSince = call.from;
     for (const { from, to } of [...taken, { from: call.to, to: Infinity }]) {
@@ -284,6 +299,7 @@ function* leftovers(log: RecipeLog): Violations {
 
 const INVARIANTS = [
   exclusion,
+  stopping,
   outcomes,
   repeats,
   ages,

@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis';
 import type { GuardedCommand, Lease, Lock } from '../../../src/index.ts';
 import { SLACK_MS } from '../invariants.ts';
 import { type Disturbance, INSTANCES } from '../scenario.ts';
+import { stopSlowly } from '../stopping.ts';
 import { abortAfter, now, sleep } from '../time.ts';
 import type { World } from '../world.ts';
 import {
@@ -171,8 +172,13 @@ export class TransactionCallers {
     transfer.read = read;
     transfer.token = holding.fencingToken;
     this.world.history.log(`#${id} reads ${JSON.stringify(read)} with token ${transfer.token}`);
+    const from = now();
+    let abortedAt = Infinity;
+    holding.signal.addEventListener('abort', () => (abortedAt = now()));
     this.#disturb(instance, request.atStart);
     if (request.workMs > 0) await sleep(request.workMs);
+    await stopSlowly(holding.signal, this.world.scenario.stopShare, transfer.options);
+    if (abortedAt < Infinity) transfer.stopped = { from, abortedAt, to: now() };
     this.#disturb(instance, request.atEnd);
     if (request.atEnd?.do === 'loseReplies' && request.forgetsCommits)
       this.world.spawn(this.#forgetCommits(request.atEnd.ms / 2));

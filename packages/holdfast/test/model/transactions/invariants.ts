@@ -1,6 +1,7 @@
 /** The documented guarantees of `transact`, as checks of what its callers saw against what the server has. */
 import { SLACK_MS, type Violation, type Violations } from '../invariants.ts';
-import { SETTLED_MS } from '../model.ts';
+import { cooldownFor, SETTLED_MS } from '../model.ts';
+import { isStopping } from '../stopping.ts';
 import { ACCOUNTS, type Balances, OPENING_BALANCE, type TransactionLog, type Transfer } from './log.ts';
 
 const TOTAL = ACCOUNTS.length * OPENING_BALANCE;
@@ -31,6 +32,18 @@ function* serializability({ entries, balances }: TransactionLog): Violations {
   }
   if (ACCOUNTS.some((account) => replayed[account] !== balances[account]))
     yield ['writes were applied in part', JSON.stringify({ replayed, balances })];
+}
+
+function* stopping({ history, transfers }: TransactionLog): Violations {
+  // An eviction or a takeover has no cooldown.
+  if (history.evictions.length > 0) return;
+  const { cooldownMs } = history.scenario;
+  for (const { id, stopped, names, options, request } of transfers) {
+    if (stopped === undefined || request.identifier !== undefined) continue;
+    for (const other of transfers.filter((one) => one.names.some((name) => names.includes(name))))
+      if (other.runs.some((at) => isStopping(history, stopped, { ...options, cooldownMs }, at)))
+        yield ['a function began beside one that was stopping', `#${other.id} beside #${id}`];
+  }
 }
 
 function* atMostOnce({ transfers }: TransactionLog): Violations {
@@ -104,10 +117,13 @@ function mayEnd({ history, transfers }: TransactionLog, { options }: Transfer): 
 }
 
 /** Until when the call may keep others out, on a healthy network. */
-function takenUntil({ history }: TransactionLog, { to, options, outcome }: Transfer): number {
-  const mayCoolDown =
-    history.scenario.cooldownMs !== undefined && (options.renew === false || outcome !== 'resolved');
-  return mayCoolDown || outcome === 'ConnectionError' ? Infinity : to + (options.minHoldMs ?? 0);
+function takenUntil(log: TransactionLog, transfer: Transfer): number {
+  const { to, options, outcome } = transfer;
+  const { cooldownMs } = log.history.scenario;
+  const mayCoolDown = options.renew === false || outcome !== 'resolved';
+  // `close()` leaves the lease of a running function to expire.
+  if (outcome === 'ConnectionError' || (mayCoolDown && wasClosed(log, transfer))) return Infinity;
+  return to + Math.max(options.minHoldMs ?? 0, mayCoolDown ? cooldownFor({ ...options, cooldownMs }) : 0);
 }
 
 function* handOffs(log: TransactionLog): Violations {
@@ -151,7 +167,17 @@ function* drains(log: TransactionLog): Violations {
   }
 }
 
-const INVARIANTS = [money, serializability, atMostOnce, applications, outcomes, handOffs, leftovers, drains];
+const INVARIANTS = [
+  money,
+  stopping,
+  serializability,
+  atMostOnce,
+  applications,
+  outcomes,
+  handOffs,
+  leftovers,
+  drains,
+];
 
 export function transactionViolationsOf(log: TransactionLog): Violation[] {
   return INVARIANTS.flatMap((invariant) => [...invariant(log)]);

@@ -24,6 +24,8 @@ export interface Transfer extends Span {
   readonly runs: number[];
   read?: Balances;
   token?: number;
+  /** Its work, if the signal aborted before the end. */
+  stopped?: Span & { readonly abortedAt: number };
   /** Set if the function has asked for writes and returned. */
   wrote?: { readonly at: number; readonly wasLost: boolean };
   /** `resolved`, `thrown` (by the function), `aborted`, or the name of the library's error. */
