@@ -1,6 +1,6 @@
 /**
  * Holds as their holders see them: from when acquire resolves until release is called, a loss is reported, or
- * the validity ends.
+ * the validity ends. A holder whose lease has expired then needs a while to stop.
  */
 import type { Owner, VirtualTime } from './virtual-time.ts';
 
@@ -20,6 +20,8 @@ export interface Hold {
   readonly remainingMs: () => number;
   /** Set while the process is paused and cannot be queried. */
   frozenUntil?: number;
+  /** For how long the work goes on after the lease has expired. */
+  readonly stopMs?: number;
   /** Released by an operator, which its holder may not know yet. */
   isForced?: boolean;
 }
@@ -39,9 +41,13 @@ interface Capacity {
   until: number;
 }
 
+export const STILL_STOPPING = 'beside work that is still stopping';
+
 export class Believed {
   readonly violations: string[] = [];
   private readonly holds = new Set<Hold>();
+  /** Until when the work of each expired hold goes on. */
+  private readonly stopping = new Map<Hold, number>();
   private readonly highest = new Map<string, number>();
   private readonly waiting = new Set<object>();
   /** Since when there have been waiters but no holder. */
@@ -97,7 +103,13 @@ export class Believed {
   begin(hold: Hold, asked: Asked): void {
     this.longestIdleMs = Math.max(this.longestIdleMs, this.time.now - this.idleSince);
     const others = [...this.holds].filter((other) => other !== hold && this.isValid(other));
-    if (!hold.isForced) for (const claim of hold.claims) this.check(claim, others, asked);
+    const working = [...new Set([...this.holds, ...this.stopping.keys()])].filter(
+      (other) => other !== hold && (others.includes(other) || this.isStopping(other)),
+    );
+    for (const claim of hold.isForced ? [] : hold.claims) {
+      if (this.checkCapacity(claim, others, asked)) this.checkCapacity(claim, working, asked, STILL_STOPPING);
+      this.checkGrant(claim, asked);
+    }
     this.holds.add(hold);
   }
 
@@ -111,24 +123,40 @@ export class Believed {
     if (this.holds.delete(hold)) this.idleSince = this.time.now;
   }
 
+  /** Ends a hold whose lease has expired, and returns when its work stops. No cooldown covers a pause. */
+  expire(hold: Hold): number {
+    const { owner, frozenUntil = Infinity, stopMs = 0 } = hold;
+    const until = (frozenUntil <= owner.pausedUntil ? frozenUntil : this.time.now) + stopMs;
+    if (this.holds.has(hold)) this.stopping.set(hold, until);
+    this.end(hold);
+    return until;
+  }
+
   /** Freezes the process's view of its holds. */
   pause(owner: Owner): void {
     for (const hold of this.holds)
       if (hold.owner === owner) hold.frozenUntil = this.time.now + hold.remainingMs();
   }
 
-  private check(
-    { of, weight, fencingToken, slots = [] }: Claim,
+  /** Returns whether the claim fits. */
+  private checkCapacity(
+    { of, weight, fencingToken }: Claim,
     others: readonly Hold[],
     asked: Asked,
-  ): void {
+    how = 'held',
+  ): boolean {
     const claims = others.flatMap((other) => other.claims).filter((other) => other.of === of);
     const held = claims.reduce((sum, other) => sum + other.weight, weight);
     const capacity = this.capacityOf(of, asked.at);
     if (held > capacity)
       this.violations.push(
-        `${held} of ${capacity} of ${of} held at ${this.time.now}: ${claims.map((one) => one.fencingToken)} and ${fencingToken}`,
+        `${held} of ${capacity} of ${of} ${how} at ${this.time.now}: ${claims.map((one) => one.fencingToken)} and ${fencingToken}`,
       );
+    return held <= capacity;
+  }
+
+  private checkGrant({ of, weight, fencingToken, slots = [] }: Claim, asked: Asked): void {
+    const capacity = this.capacityOf(of, asked.at);
     if (slots.some((slot) => slot >= capacity))
       this.violations.push(`slots ${slots} of ${of} at ${this.time.now}, with a limit of ${capacity}`);
     if (fencingToken === undefined) return;
@@ -141,6 +169,13 @@ export class Believed {
   private capacityOf(thing: string, askedAt: number): number {
     const known = this.capacities.filter(({ of, until }) => of === thing && until >= askedAt);
     return known.length === 0 ? 1 : Math.max(...known.map(({ capacity }) => capacity));
+  }
+
+  private isStopping(hold: Hold): boolean {
+    const { owner, frozenUntil = 0, stopMs = 0, isForced = false } = hold;
+    if (owner.isDead || isForced) return false;
+    const ifPaused = owner.pausedUntil > this.time.now ? frozenUntil + stopMs : 0;
+    return (this.stopping.get(hold) ?? ifPaused) > this.time.now;
   }
 
   private isValid(hold: Hold): boolean {

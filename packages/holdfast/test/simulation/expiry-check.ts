@@ -1,7 +1,7 @@
 /**
  * Compares each holder's deadline with the expiry on the servers, after every step of a run. Two invariants:
- * the deadline is never later than the expiry, and user code starts on a lease that was set to its full ttl.
- * Over a quorum, a majority counts, for each slot.
+ * the deadline plus the cooldown is never later than the expiry, and user code starts on a lease that was set to
+ * its full ttl. Over a quorum, a majority counts, for each slot.
  */
 import type { Lease, SemaphoreLease } from '../../src/index.ts';
 import type { ModelServer } from './server/model-server.ts';
@@ -30,6 +30,7 @@ type Promised = Pick<Lease, 'name' | 'holderId' | 'fencingToken' | 'remainingMs'
 interface Watched {
   readonly lease: Promised;
   readonly owner: Owner;
+  readonly cooldownMs: number;
   /** True once an operator has force-released the lease. */
   readonly isForced: () => boolean;
 }
@@ -51,7 +52,7 @@ export class ExpiryCheck {
   watch(watched: Watched, ttlMs: number): () => void {
     const { lease } = watched;
     const remainingMs = lease.remainingMs();
-    const setMs = this.atMajority(lease, 'ttlMs');
+    const setMs = this.atMajority(lease, 'ttlMs') - watched.cooldownMs;
     if (remainingMs > 0 && setMs < ttlMs - ROUNDING_MS && !watched.isForced())
       this.report(lease, `started on a lease of ${setMs} ms instead of ${ttlMs}`);
     this.deadlines.set(watched, this.time.now + remainingMs);
@@ -73,7 +74,7 @@ export class ExpiryCheck {
       const runs = !owner.isDead && owner.pausedUntil < time.now;
       const deadline = runs ? time.now + time.as(owner, () => lease.remainingMs()) : before;
       this.deadlines.set(watched, deadline);
-      const expiry = this.atMajority(lease, 'at');
+      const expiry = this.atMajority(lease, 'at') - watched.cooldownMs;
       if (deadline <= Math.max(time.now, expiry + this.clockStepMs) || watched.isForced()) continue;
       this.report(lease, `has the deadline ${deadline}, later than the server's ${expiry}`);
       this.deadlines.delete(watched);

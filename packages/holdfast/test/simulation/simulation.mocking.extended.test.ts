@@ -6,6 +6,7 @@
  */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';
+import { STILL_STOPPING } from './believed.ts';
 import { CONTESTS, type Contest, type Kind } from './contest.ts';
 import { type Library, simulate, type Variant } from './world.ts';
 
@@ -77,6 +78,16 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
     test('keeps them if a new connection overtakes the requests of a broken one', { timeout }, () =>
       checkSeeds(kind, SEEDS ?? overtaking, { overtaking: 'reconnect' }),
     );
+
+    const isDropIn = (CONTESTS[kind] as Contest).ways.some((way) => 'call' in way);
+    if (HOLDFAST_SEED === undefined && !isDropIn)
+      test('starts beside a holder that is stopping without a cooldown', {
+        timeout,
+        tags: kind === 'lock' ? [] : ['nightly'],
+      }, async () => {
+        const variant = { cooldownMs: 0, hasOutages: true };
+        expect(await firstViolations(kind, variant, (text) => text.includes(STILL_STOPPING))).not.toEqual([]);
+      });
 
     if (HOLDFAST_SEED === undefined)
       test('violates its guarantees with a mutated script', { tags: ['nightly'] }, async () => {
@@ -156,9 +167,18 @@ async function violationsWith(
     replaced ||= body.includes(right);
     return body.replaceAll(right, wrong);
   };
+  const found = await firstViolations(kind, { ...variant, edit }, counts);
+  expect(replaced, 'a wrong script ran').toBe(true);
+  return found;
+}
+
+async function firstViolations(
+  kind: Kind,
+  variant: Variant,
+  counts: (violation: string) => boolean,
+): Promise<string[]> {
   const found: string[] = [];
   for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
-    found.push(...(await simulate(seed, kind, libraries, { ...variant, edit })).violations.filter(counts));
-  expect(replaced, 'a wrong script ran').toBe(true);
+    found.push(...(await simulate(seed, kind, libraries, variant)).violations.filter(counts));
   return found;
 }
