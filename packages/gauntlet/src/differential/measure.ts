@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Interval, intersect, length, subtract, union } from '../check/intervals.ts';
 import type { Locker } from './libraries.ts';
-import type { Call, Host } from './workload.ts';
+import type { Host, SlowCall } from './workload.ts';
 
 /**
  * Holdfast's default `commandTimeoutMs`. The baselines would wait forever, so the caller enforces deadlines
@@ -13,7 +13,7 @@ const SINGLE_ATTEMPT_MS = 3_000;
 export interface Trace {
   readonly host: Host;
   readonly wait: Interval;
-  /** Ends early if the library reports a lost lease. Absent if the lock was not acquired by the deadline. */
+  /** Includes the time to stop after a reported loss. Absent if the lock was not acquired by the deadline. */
   readonly work?: Interval;
   readonly reportedLost: boolean;
   readonly error?: string;
@@ -31,8 +31,8 @@ export interface Metrics {
 }
 
 /** @param now ms since the start of the run */
-export async function trace(locker: Locker, name: string, call: Call, now: () => number): Promise<Trace> {
-  const { atMs, ttlMs, waitMs, holdMs, untilMs } = call;
+export async function trace(locker: Locker, name: string, call: SlowCall, now: () => number): Promise<Trace> {
+  const { atMs, ttlMs, waitMs, holdMs, untilMs, stopMs } = call;
   await sleep(Math.max(0, atMs - now()));
   const calledAt = now();
   const deadline = calledAt + (waitMs || SINGLE_ATTEMPT_MS);
@@ -43,8 +43,9 @@ export async function trace(locker: Locker, name: string, call: Call, now: () =>
       const from = now();
       if (from > deadline) return;
       await sleep(Math.max(holdMs, untilMs - from), undefined, { signal }).catch(() => {});
-      work = { from, to: now() };
       reportedLost = signal.aborted;
+      if (reportedLost) await sleep(stopMs);
+      work = { from, to: now() };
     })
     .then(() => undefined, String);
   const wait = { from: calledAt, to: work?.from ?? Math.min(now(), deadline) };

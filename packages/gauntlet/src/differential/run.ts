@@ -6,8 +6,9 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startProxy, startServers, type TcpProxy } from '@holdfast/testkit';
 import { topologyAt } from '../harness/testbed.ts';
+import { derived, seeded } from '../random.ts';
 import { type Connected, connectTo } from '../worker/connect.ts';
-import type { Fault, SharedClient } from './faults.ts';
+import { type Fault, faults, type SharedClient } from './faults.ts';
 import type { Library, Locker } from './libraries.ts';
 import { type Metrics, metricsOf, type Trace, trace } from './measure.ts';
 import { startThrottle } from './throttle.ts';
@@ -92,7 +93,9 @@ async function runCell(
   now: () => number,
 ): Promise<Omit<Cell, 'lagMs'>> {
   const outage = { from: FAULT_AT_MS, to: FAULT_AT_MS + fault.durationMs, hosts: fault.cutsOff };
-  const locks = Object.entries(workload(rttMs, fault.durationMs));
+  // Every run, and every library, gets the same times to stop.
+  const random = seeded(derived(derived(faults.indexOf(fault), rttMs), nodes));
+  const locks = workload(rttMs, fault.durationMs, random);
   const measurements = await mapAll(participants, ({ library, hosts }) =>
     mapAll(locks, async ([lock, calls]) => {
       const name = [library.name, rttMs, nodes, lock].join(':');

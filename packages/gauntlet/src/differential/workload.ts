@@ -2,6 +2,8 @@
  * The calls that every library makes, on a fixed timetable. Each lock puts one step of the protocol inside
  * the fault. A random workload would need hours to tell a difference from chance.
  */
+import { stopMsOf } from '../cooldown.ts';
+import type { Random } from '../random.ts';
 
 /**
  * `victim` and `peer` have the cell's round-trip time, and network faults hit only `victim`. `local` connects
@@ -16,7 +18,7 @@ export const TTL_MS = 10_000;
 export const FAULT_AT_MS = 5_000;
 
 /** Times are in ms since the start of the run. */
-export interface Call {
+interface Call {
   readonly host: Host;
   readonly atMs: number;
   readonly ttlMs: number;
@@ -24,6 +26,11 @@ export interface Call {
   /** The caller works for `holdMs`, and at least until `untilMs`. */
   readonly holdMs: number;
   readonly untilMs: number;
+}
+
+export interface SlowCall extends Call {
+  /** How long the caller keeps working after its library has reported a loss. */
+  readonly stopMs: number;
 }
 
 function call(host: Host, atMs: number, options: Partial<Call> = {}): Call {
@@ -34,7 +41,14 @@ const times = (length: number, make: (i: number) => Call): Call[] =>
   Array.from({ length }, (_, i) => make(i));
 
 /** The calls for each lock. */
-export function workload(rttMs: number, faultMs: number): Record<string, readonly Call[]> {
+export function workload(rttMs: number, faultMs: number, random: Random): [lock: string, SlowCall[]][] {
+  return Object.entries(timetable(rttMs, faultMs)).map(([lock, calls]) => [
+    lock,
+    calls.map((one) => ({ ...one, stopMs: stopMsOf(one.ttlMs, random) })),
+  ]);
+}
+
+function timetable(rttMs: number, faultMs: number): Record<string, readonly Call[]> {
   const during = FAULT_AT_MS + 500;
   const after = FAULT_AT_MS + faultMs + 1_500;
   // By then, the slowest library has reported a lost lease.
