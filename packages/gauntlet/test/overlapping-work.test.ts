@@ -40,6 +40,12 @@ describe('C19, overlapping work', () => {
     expect(checks([SLOW, next(300), late(100, 300)])).toEqual(['C19']);
     expect(checks([SLOW, next(300), late(220, 320, 2)])).toEqual(['C19']);
   });
+
+  it('excuses the stall that has delayed the signal of work without a recorded lease', () => {
+    const work = [event(320, 'stopping', { id: 'A' }), visit('A', 11, 400)];
+    expect(checks([work, next(300), late(210, 310)])).toEqual([]);
+    expect(checks([work, next(300), late(100, 200)])).toEqual(['C19']);
+  });
 });
 
 it('counts a holder that works on after its loss only if another caller waits', () => {

@@ -1,6 +1,6 @@
 /**
- * Checks one election: terms never overlap (C1), their tokens increase (C3), and there is a leader a ttl and
- * a second after each fault (C6).
+ * Checks one election: terms never overlap (C1), their tokens increase (C3), and there is a leader a ttl, a
+ * cooldown and a second after each fault (C6).
  */
 import type { Evidence } from './evidence.ts';
 import { intersect, length, subtract, union } from './intervals.ts';
@@ -23,14 +23,15 @@ function succession({ terms }: Evidence): Violation[] {
   });
 }
 
-function recovery({ terms, injections, gaps, ttlMs }: Evidence): Violation[] {
+function recovery({ terms, injections, gaps, ttlMs, cooldownMs }: Evidence): Violation[] {
+  const allowedMs = ttlMs + cooldownMs + ELECTION_MS;
   return injections.flatMap(({ fault, to }): Violation[] => {
-    const electedAt = terms.find((term) => term.to >= to + ttlMs + ELECTION_MS)?.from;
+    const electedAt = terms.find((term) => term.to >= to + allowedMs)?.from;
     if (electedAt === undefined) return [{ check: 'C6', text: `no leader after ${fault}` }];
     const waited = union([{ from: to, to: electedAt }]);
     const stalls = subtract(union(gaps), union(injections));
     const tookMs = length(waited) - length(intersect(waited, stalls));
-    if (tookMs <= ttlMs + ELECTION_MS) return [];
+    if (tookMs <= allowedMs) return [];
     return [{ check: 'C6', text: `no leader until ${tookMs.toFixed(0)} ms after ${fault}` }];
   });
 }

@@ -76,22 +76,29 @@ export const partitionHolder: Fault = {
 const ISOLATION_LIMIT_MS = 60_000;
 
 /** Has no fixed duration, so a holder that works until its signal aborts always loses its lease. */
-export const isolateHolder: Fault = {
-  what: 'holder cut off until it has stopped',
+async function isolate(
+  { resource, names, proxies }: FaultTargets,
+  { index, pid }: { index: number; pid: number },
+): Promise<void> {
+  const hasStopped = async (): Promise<boolean> => {
+    const all = await Promise.all(names.map((name) => resource.contenders(name)));
+    return all.every(({ holders }) => !holders.includes(pid));
+  };
+  const stopped = eventually(hasStopped, { withinMs: ISOLATION_LIMIT_MS, what: 'the holder has stopped' });
+  await Promise.all((proxies[index] ?? []).map((proxy) => silentUntil(proxy, 'both', stopped)));
+}
+
+/** Every name loses its holders, and has waiters that are still connected then. */
+export const isolateHolders: Fault = {
+  what: 'each holder in turn cut off until it has stopped',
   graceMs: oneTtlPlusReconnect,
   exclusive: true,
-  async inject(targets, random) {
+  async inject(targets) {
     const { pool, resource, names } = targets;
-    const pid = await pickProcess(targets, random, 'holders');
-    const holder = pool.running.find((one) => one.pid === pid);
-    const proxies = holder && targets.proxies[holder.index];
-    if (holder === undefined || proxies === undefined) return undefined;
-    const hasStopped = async (): Promise<boolean> => {
-      const all = await Promise.all(names.map((name) => resource.contenders(name)));
-      return all.every(({ holders }) => !holders.includes(holder.pid));
-    };
-    const stopped = eventually(hasStopped, { withinMs: ISOLATION_LIMIT_MS, what: 'the holder has stopped' });
-    await Promise.all(proxies.map((proxy) => silentUntil(proxy, 'both', stopped)));
+    const all = await Promise.all(names.map((name) => resource.contenders(name)));
+    if (all.some(({ holders }) => holders.length === 0)) return undefined;
+    const holding = pool.running.filter(({ pid }) => all.some(({ holders }) => holders.includes(pid)));
+    for (const worker of holding) await isolate(targets, worker);
     return {};
   },
 };

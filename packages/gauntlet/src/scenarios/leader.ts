@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ELECTION_MS } from '../check/leadership.ts';
+import { defaultCooldownMs } from '../cooldown.ts';
 import { type Fault, oneTtlPlusReconnect } from '../faults/fault.ts';
 import { faults } from '../faults/index.ts';
 import { startTestbed } from '../harness/testbed.ts';
@@ -33,7 +34,10 @@ async function run(nodes: number, { full, seed }: Context): Promise<Outcome> {
   const chosen = Object.entries({ killHolder, stopHolder, outage, ...(full && { stopServer }) });
   const planned = Object.fromEntries(chosen.map(([name]) => [name, full ? 3 : 1]));
   // One fault at a time, each followed by enough quiet to check its deadline.
-  const spacing = { exclusive: true, quietMs: TTL_MS + ELECTION_MS + 1_000 } as const;
+  const spacing = {
+    exclusive: true,
+    quietMs: TTL_MS + defaultCooldownMs(TTL_MS) + ELECTION_MS + 1_000,
+  } as const;
   const plan = {
     subject: { kind: 'leader' },
     names: ['gauntlet:leader'],

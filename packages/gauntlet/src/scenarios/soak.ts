@@ -25,7 +25,7 @@ const WORKLOAD = {
   crowdMs: 25,
   durationMs: 100_000,
   ttlMs: 10_000,
-  waitMs: 10_000,
+  waitMs: 17_000,
   mix: { wait: 9, try: 1 },
   // The other callers would all time out behind a long hold.
   longHolds: 0,

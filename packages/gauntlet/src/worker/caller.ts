@@ -5,6 +5,7 @@
  */
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import type { Version } from '../builds.ts';
+import { stopMsOf } from '../cooldown.ts';
 import type { Random } from '../random.ts';
 import type { Record } from './journal.ts';
 import { isOwnTimeout, SHORT_MS } from './own-timeout.ts';
@@ -247,13 +248,13 @@ async function work(caller: Caller, { id, name, permits }: Request, hold: Hold):
   const holdMs = holdMsOf(caller);
   const signal = settings.stopsEarly ? AbortSignal.any([hold.signal, caller.shutdown]) : undefined;
   if (holdMs > 0) await sleep(holdMs, undefined, { signal }).catch(() => {});
-  if (settings.stopMs > 0 && hold.signal.aborted) await sleep(settings.stopMs);
+  if (settings.stopsSlowly && hold.signal.aborted) await sleep(stopMsOf(settings.ttlMs, random));
   if (random.next() < settings.blocks && !hold.signal.aborted) block(caller, id);
   await write('leave');
 }
 
 function holdMsOf({ settings, random }: Caller): number {
-  if (settings.stopMs > 0) return ENDLESS_MS;
+  if (settings.stopsSlowly) return ENDLESS_MS;
   const long = random.next() < settings.longHolds;
   return long ? settings.ttlMs * random.between(1.1, 1.5) : random.between(0, settings.holdMs);
 }

@@ -35,11 +35,7 @@ export interface Settings {
   readonly ttlMs: number;
 }
 
-interface CoolingSettings extends Settings {
-  readonly cooldownMs: number;
-}
-
-export function libraryLock(holdfast: Holdfast, settings: CoolingSettings): Lockable {
+export function libraryLock(holdfast: Holdfast, settings: Settings): Lockable {
   return {
     async acquire(name, { waitMs, signal }) {
       const lock = holdfast.lock(name, settings);
@@ -75,7 +71,7 @@ export function libraryAdopted(holdfast: Holdfast, { ttlMs }: Settings): Lockabl
 
 export function librarySemaphore(
   holdfast: Holdfast,
-  settings: CoolingSettings,
+  settings: Settings,
   { limit, slots, mixed }: Extract<Subject, { kind: 'semaphore' }>,
   random: Random,
 ): Lockable {
