@@ -72,6 +72,15 @@ describe('the comparison', () => {
     expect(fails({ ...cell({ idleMs }, {}, 'queue behind the victim'), fault })).toBe(expected);
   });
 
+  it.each([
+    ['partition-12s', 5_000, false],
+    ['partition-12s', 6_000, true],
+    ['partition-4s', 1_000, true],
+    ['minority-stall-12s', 1_000, true],
+  ])('excuses one cooldown, if a lease can expire: %s, %i ms', (fault, idleMs, expected) => {
+    expect(fails({ ...cell({ idleMs }), fault })).toBe(expected);
+  });
+
   it('excuses a lost lease only if the victim held it without replies', () => {
     const loses = (lock: string) => fails({ ...cell({ lost: 1 }, {}, lock), fault: 'no-replies-12s' });
     expect(['hold through the fault', 'burst after the fault'].map(loses)).toEqual([false, true]);

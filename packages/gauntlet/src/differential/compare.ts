@@ -2,9 +2,11 @@
  * Finds where Holdfast did worse than a baseline. Each lock is judged separately, so a gain on one cannot
  * hide a loss on another.
  */
+import { defaultCooldownMs } from '../cooldown.ts';
 import { faults } from './faults.ts';
 import type { Metrics } from './measure.ts';
 import type { Cell, Measurement } from './run.ts';
+import { TTL_MS } from './workload.ts';
 
 /**
  * The timetable keeps events this far apart. After a longer event loop delay, the libraries may have met
@@ -51,15 +53,24 @@ function silentWaiterMs(cell: Cell): number {
   return /^(no-replies|large-reply)/.test(fault.id) ? fault.durationMs : UNCONFIRMED_OFFER_MS;
 }
 
+/** Only a fault that outlasts the ttl, and cuts a host off, lets a lease expire. */
+function cooldownMs(cell: Cell): number {
+  const fault = faults.find(({ id }) => id === cell.fault);
+  return fault && fault.durationMs > TTL_MS && fault.cutsOff.length > 0 ? defaultCooldownMs(TTL_MS) : 0;
+}
+
 function tradeOffOf(
   cell: Cell,
   ours: Measurement,
   metric: keyof Metrics,
   excess: number,
 ): string | undefined {
-  const isSilentWaiter = metric === 'idleMs' && ours.lock.startsWith('queue behind');
-  if (isSilentWaiter && excess <= silentWaiterMs(cell) + idleToleranceMs(cell, ours))
-    return 'a fair queue waits for a silent waiter';
+  if (metric === 'idleMs') {
+    const waiterMs = ours.lock.startsWith('queue behind') ? silentWaiterMs(cell) : 0;
+    const unexplainedMs = excess - waiterMs - idleToleranceMs(cell, ours);
+    if (unexplainedMs <= 0) return 'a fair queue waits for a silent waiter';
+    if (unexplainedMs <= cooldownMs(cell)) return 'an expired lease stays taken for its cooldown';
+  }
   if (
     metric === 'lost' &&
     cell.fault === 'no-replies-12s' &&
