@@ -1,5 +1,6 @@
 /** Faults of the processes that hold a lock or wait for one. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { defaultCooldownMs } from '../cooldown.ts';
 import type { Random } from '../random.ts';
 import { type Fault, type FaultTargets, oneTtl } from './fault.ts';
 
@@ -43,7 +44,7 @@ export const stopHolder: Fault = {
   graceMs: oneTtl,
   async inject(targets, random) {
     const pid = await pickProcess(targets, random, 'holders');
-    const forMs = targets.ttlMs * random.between(1.2, 2.7);
+    const forMs = targets.ttlMs * random.between(1.2, 2.7) + defaultCooldownMs(targets.ttlMs);
     return pid !== undefined && (await targets.pool.stop(pid, forMs)) ? { pid } : undefined;
   },
 };

@@ -5,7 +5,7 @@
  */
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import type { Version } from '../builds.ts';
-import { stopMsOf } from '../cooldown.ts';
+import { defaultCooldownMs, stopMsOf } from '../cooldown.ts';
 import type { Random } from '../random.ts';
 import type { Record } from './journal.ts';
 import { isOwnTimeout, SHORT_MS } from './own-timeout.ts';
@@ -48,7 +48,7 @@ export const COMMAND_TIMEOUT_MS = 1_000;
  * undo.
  */
 const REPLY_GRACE_MS = 100;
-/** For how many ttls a holder is blocked. By then, another caller has got the lock and has written. */
+/** For how many ttls a holder is blocked, beside the cooldown. By then, another caller has got the lock and has written. */
 const BLOCK_TTLS = 1.6;
 /** The longest delay that a timer supports. */
 const ENDLESS_MS = 2 ** 31 - 1;
@@ -261,7 +261,7 @@ function holdMsOf({ settings, random }: Caller): number {
 
 /** Blocks the event loop, like a long computation or garbage collection. */
 export function block({ settings, record }: Caller, id: string): void {
-  const ms = settings.ttlMs * BLOCK_TTLS;
+  const ms = settings.ttlMs * BLOCK_TTLS + defaultCooldownMs(settings.ttlMs);
   record('block', { id, ms });
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
