@@ -8,6 +8,8 @@ import { now } from './time.ts';
 interface Member {
   readonly holdfast: Holdfast;
   readonly link: Link;
+  /** The limit that its code passes since a deployment. */
+  limit?: number;
 }
 
 let worlds = 0;
@@ -63,6 +65,11 @@ export class World<S extends Setup = Scenario> {
         return this.deployment.flushScripts();
       case 'forceRelease':
         return this.#forceRelease();
+      case 'deploy':
+        if (this.scenario.kind !== 'semaphore') return;
+        history.limits.push(disturbance.limit);
+        this.member(instance).limit = disturbance.limit;
+        return;
       case 'setLimit':
         if (this.scenario.kind !== 'semaphore') return;
         history.limits.push(disturbance.limit);

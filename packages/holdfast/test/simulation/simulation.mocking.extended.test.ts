@@ -32,7 +32,7 @@ const LATE_DEADLINE = "later than the server's";
 const EXPIRY = new RegExp(`${SHORT_START}|${LATE_DEADLINE}`);
 
 /** The drop-ins have no listener, so their warnings go to the process. */
-const DROP_IN_WARNINGS = ['HOLDFAST_LIMIT_DIFFERS', 'HOLDFAST_TTL_TOO_SHORT'];
+const DROP_IN_WARNINGS = ['HOLDFAST_TTL_TOO_SHORT'];
 
 const libraries: Library[] = [];
 beforeAll(async () => {
