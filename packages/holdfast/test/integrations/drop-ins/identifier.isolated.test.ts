@@ -39,10 +39,11 @@ describe.each<[string, number, (world: World, options: object) => Any]>([
   ])('nobody takes up a grant that its caller has yet to see, with a %s identifier', async (_, options) => {
     await using world = await newWorld(serverCount);
     await using other = await world.restrictedTo('allkeys allchannels +@all');
-    // The first acquire of an instance takes several round trips.
-    const earlier = make(world);
-    await earlier.acquire();
-    await earlier.release();
+    // The first two acquires of an instance take further round trips, to load their scripts.
+    for (const earlier of [make(world), make(world)]) {
+      await earlier.acquire();
+      await earlier.release();
+    }
     await world.idle();
     const first = make(world, options);
     const external = { identifier: first.identifier, acquiredExternally: true };
