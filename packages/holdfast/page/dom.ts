@@ -33,3 +33,8 @@ function populate<E extends Element>(element: E, properties: Properties, childre
 export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
+
+/** Lets a name wrap after its colons, rather than in the middle of a word. */
+export function breakable(name: string): (Node | string)[] {
+  return name.split(/(?<=:)/).flatMap((part, i) => (i === 0 ? part : [h('wbr'), part]));
+}

@@ -23,10 +23,12 @@ interface Layout {
   readonly height: number;
 }
 
-export const BOX = { width: 190, height: 52 };
+type HeightOf = (id: string) => number;
+
+export const BOX_WIDTH = 190;
 const MARGIN = 8;
-/** From one box to the next. In a stack, the gap has to take an arrow. */
-const STEP = { column: 244, row: 68, stacked: 76 };
+/** Between two boxes. In a stack, the gap has to take an arrow. */
+const GAP = { column: 54, row: 16, stacked: 24 };
 /** From the boxes to the first lane, and from one lane to the next. */
 const LANE = { first: 22, step: 12 };
 /** Round corners tell an arrow that joins a lane from one that crosses it. */
@@ -36,7 +38,7 @@ const PORT_OFFSET = 6;
 /** How often the rows of all columns are sorted. */
 const SWEEPS = 4;
 
-export function layout(graph: Graph): Layout {
+export function layout(graph: Graph, heightOf: HeightOf): Layout {
   const order = inWaitingOrder(graph);
   const columnOf = assignColumns(order, graph.links);
   const neighbours = neighboursIn(graph);
@@ -51,12 +53,15 @@ export function layout(graph: Graph): Layout {
     const part = reachableFrom(from, neighbours);
     for (const id of cyclesFirst) if (part.has(id)) stacked.add(id);
   }
-  const above = inStack({ ids: [...stacked], links: graph.links.filter(({ from }) => stacked.has(from)) });
+  const above = inStack(
+    { ids: [...stacked], links: graph.links.filter(({ from }) => stacked.has(from)) },
+    heightOf,
+  );
   const rest = {
     ids: graph.ids.filter((id) => !stacked.has(id)),
     links: graph.links.filter(({ from }) => !stacked.has(from)),
   };
-  const below = inColumns(rest, columnOf, above.height);
+  const below = inColumns(rest, { columnOf, heightOf }, above.height);
   return {
     corners: new Map([...above.corners, ...below.corners]),
     paths: new Map([...above.paths, ...below.paths]),
@@ -75,24 +80,40 @@ function assignColumns(order: readonly string[], links: readonly Link[]): (id: s
   return (id) => columns.get(id) ?? 0;
 }
 
-function inColumns(graph: Graph, columnOf: (id: string) => number, top: number): Layout {
+/** The top of each row, and then the bottom of the last gap. */
+function topsOf(heights: readonly number[], gap: number): number[] {
+  const tops = [0];
+  for (const height of heights) tops.push((tops.at(-1) ?? 0) + height + gap);
+  return tops;
+}
+
+function inColumns(
+  graph: Graph,
+  { columnOf, heightOf }: Record<'columnOf' | 'heightOf', (id: string) => number>,
+  top: number,
+): Layout {
   const length = Math.max(-1, ...graph.ids.map(columnOf)) + 1;
   const columns = Array.from({ length }, (_, column) => graph.ids.filter((id) => columnOf(id) === column));
   const rowOf = assignRows(columns, neighboursIn(graph));
+  const rowHeights: number[] = [];
+  for (const id of graph.ids) rowHeights[rowOf(id)] = Math.max(rowHeights[rowOf(id)] ?? 0, heightOf(id));
+  const tops = topsOf(rowHeights, GAP.row);
+  const step = BOX_WIDTH + GAP.column;
   const cornerOf = (id: string): Point => ({
-    x: MARGIN + columnOf(id) * STEP.column,
-    y: top + MARGIN + rowOf(id) * STEP.row,
+    x: MARGIN + columnOf(id) * step,
+    y: top + MARGIN + (tops[rowOf(id)] ?? 0),
   });
   const pathOf = (link: Link): string => {
     const [from, to] = [cornerOf(link.from), cornerOf(link.to)];
-    const [dx, dy] = [STEP.column - BOX.width, to.y - from.y];
-    return `M${from.x + BOX.width} ${from.y + BOX.height / 2}c40 0 ${dx - 40} ${dy} ${dx} ${dy}`;
+    const start = from.y + heightOf(link.from) / 2;
+    const [dx, dy] = [GAP.column, to.y + heightOf(link.to) / 2 - start];
+    return `M${from.x + BOX_WIDTH} ${start}c40 0 ${dx - 40} ${dy} ${dx} ${dy}`;
   };
   return {
     corners: new Map(graph.ids.map((id) => [id, cornerOf(id)])),
     paths: new Map(graph.links.map((link) => [link, pathOf(link)])),
-    width: (length - 1) * STEP.column + BOX.width + 2 * MARGIN,
-    height: Math.max(0, ...columns.map((ids) => ids.length)) * STEP.row,
+    width: (length - 1) * step + BOX_WIDTH + 2 * MARGIN,
+    height: tops.at(-1) ?? 0,
   };
 }
 
@@ -116,30 +137,31 @@ function assignRows(
 }
 
 /** An arrow to the next box goes straight down. Other arrows go down on the right, or up on the left. */
-function inStack({ ids, links }: Graph): Layout {
+function inStack({ ids, links }: Graph, heightOf: HeightOf): Layout {
   const rowOf = (id: string): number => ids.indexOf(id);
   const upward = links.filter(({ from, to }) => rowOf(to) < rowOf(from));
   const downward = links.filter(({ from, to }) => rowOf(to) > rowOf(from) + 1);
   const [leftLanes, rightLanes] = [assignLanes(upward, rowOf), assignLanes(downward, rowOf)];
   const left = MARGIN + Math.max(0, ...leftLanes.values());
-  const topOf = (id: string): number => MARGIN + rowOf(id) * STEP.stacked;
+  const tops = topsOf(ids.map(heightOf), GAP.stacked);
+  const topOf = (id: string): number => MARGIN + (tops[rowOf(id)] ?? 0);
   const pathOf = ({ from, to }: Link): string => {
     const rows = rowOf(to) - rowOf(from);
-    if (rows === 1) return `M${left + BOX.width / 2} ${topOf(from) + BOX.height}V${topOf(to)}`;
+    if (rows === 1) return `M${left + BOX_WIDTH / 2} ${topOf(from) + heightOf(from)}V${topOf(to)}`;
     // An upward arrow is a downward one turned by 180 degrees, so one sign serves both axes.
     const sign = Math.sign(rows);
-    const [side, lanes] = sign > 0 ? [left + BOX.width, rightLanes] : [left, leftLanes];
+    const [side, lanes] = sign > 0 ? [left + BOX_WIDTH, rightLanes] : [left, leftLanes];
     const lane = side + sign * (lanes.get(to) ?? 0);
-    const start = topOf(from) + BOX.height / 2 + sign * PORT_OFFSET;
-    const end = topOf(to) + BOX.height / 2 - sign * PORT_OFFSET;
+    const start = topOf(from) + heightOf(from) / 2 + sign * PORT_OFFSET;
+    const end = topOf(to) + heightOf(to) / 2 - sign * PORT_OFFSET;
     const r = sign * RADIUS;
     return `M${side} ${start}H${lane - r}q${r} 0 ${r} ${r}V${end - r}q0 ${r} ${-r} ${r}H${side}`;
   };
   return {
     corners: new Map(ids.map((id) => [id, { x: left, y: topOf(id) }])),
     paths: new Map(links.map((link) => [link, pathOf(link)])),
-    width: left + BOX.width + Math.max(0, ...rightLanes.values()) + MARGIN,
-    height: ids.length * STEP.stacked,
+    width: left + BOX_WIDTH + Math.max(0, ...rightLanes.values()) + MARGIN,
+    height: tops.at(-1) ?? 0,
   };
 }
 

@@ -7,21 +7,37 @@ type Drawn = HTMLElement | SVGElement;
 
 /**
  * Like `replaceChildren`, but updates the nodes that are already there. An element with a `data-key` is kept
- * even if the nodes before it change, and never stands for another key.
+ * wherever it moves, and never stands for another key. A wanted node that is already there is left as it is.
  */
 export function patchChildren(parent: Element, ...wanted: readonly Node[]): void {
   const old = [...parent.childNodes];
-  for (const node of wanted) {
-    const candidates = keyOf(node) === undefined ? old.slice(0, 1) : old;
-    const at = candidates.findIndex((one) => one.nodeName === node.nodeName && keyOf(one) === keyOf(node));
-    const passed = old.splice(0, at + 1);
-    const kept = passed.pop();
-    for (const one of passed) one.remove();
-    if (kept === undefined) parent.insertBefore(node, old[0] ?? null);
-    else if (kept instanceof Element) patchElement(kept as Drawn, node as Drawn);
+  const keyed = new Map(old.map((node) => [keyOf(node), node]));
+  const unkeyed = old.filter((node) => keyOf(node) === undefined);
+  const nodes = wanted.map((node) => {
+    const kept = keyOf(node) === undefined ? unkeyed.shift() : keyed.get(keyOf(node));
+    if (kept === node || kept?.nodeName !== node.nodeName) return node;
+    if (kept instanceof Element) patchElement(kept as Drawn, node as Drawn);
     else if (kept.nodeValue !== node.nodeValue) kept.nodeValue = node.nodeValue;
+    return kept;
+  });
+  const staying = new Set(nodes);
+  for (const node of old) if (!staying.has(node)) node.remove();
+  // Moving an element takes its focus away, so the others move around the one that has it.
+  const focused = nodes.findIndex(
+    (node) => node.parentNode === parent && node.contains(document.activeElement),
+  );
+  let next = parent.firstChild;
+  for (const [i, node] of nodes.entries()) {
+    if (node === next || i === focused) next = node.nextSibling;
+    else parent.insertBefore(node, next);
   }
-  for (const one of old) one.remove();
+}
+
+/** Like `patchChildren`. If the element with the focus goes, the view around it takes the focus. */
+export function patchView(parent: Element, ...wanted: readonly Node[]): void {
+  const focused = document.activeElement;
+  patchChildren(parent, ...wanted);
+  if (focused?.isConnected === false) parent.closest('section')?.focus({ preventScroll: true });
 }
 
 function keyOf(node: Node): string | undefined {

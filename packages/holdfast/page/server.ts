@@ -1,5 +1,6 @@
 /** The browser's requests: event streams and forced releases. */
 import { settings } from './data.ts';
+import { decodeLeniently } from './route.ts';
 
 const STORAGE_KEY = 'holdfast token';
 const RECONNECT_MS = 2_000;
@@ -9,26 +10,30 @@ const NO_RESPONSE = 'the dashboard server is not responding';
 const URL_TOO_LONG = [414, 431];
 const NAME_TOO_LONG = 'this name is too long for a URL of this web server; use the holdfast command instead';
 
-function decodeToken(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+/** Characters that no token has. They would make `fetch` throw. */
+const NOT_IN_A_TOKEN = /[^ -~\xa0-\xff]/g;
+
+function tokenIn(url: string): string | undefined {
+  const [, encoded] = /#token=(.+)/.exec(url) ?? [];
+  return encoded && decodeLeniently(encoded);
 }
 
 /** The URL fragment reaches no server or log. The token is removed from it right away. */
 function takeToken(): string {
-  const [, encoded] = /^#token=(.+)/.exec(location.hash) ?? [];
-  const given = encoded && decodeToken(encoded);
-  if (given !== undefined) {
-    sessionStorage.setItem(STORAGE_KEY, given);
+  if (location.hash.startsWith('#token=')) {
+    sessionStorage.setItem(STORAGE_KEY, tokenIn(location.hash) ?? '');
     history.replaceState(null, '', `${location.pathname}${location.search}`);
   }
-  return settings.token ?? given ?? sessionStorage.getItem(STORAGE_KEY) ?? '';
+  return settings.token ?? sessionStorage.getItem(STORAGE_KEY) ?? '';
 }
 
-const token = takeToken();
+/** Loads the page again with this token, or with the one in this URL. */
+export function useToken(tokenOrUrl: string): void {
+  sessionStorage.setItem(STORAGE_KEY, tokenIn(tokenOrUrl) ?? tokenOrUrl);
+  location.reload();
+}
+
+const token = takeToken().replace(NOT_IN_A_TOKEN, '?');
 // Opening a URL that differs only in its token, as after a restart of `holdfast ui`, does not load the page
 // again.
 window.addEventListener('hashchange', () => location.hash.startsWith('#token=') && location.reload());
@@ -38,6 +43,8 @@ const headers = { 'x-holdfast-token': token };
 export interface Listener {
   event(value: unknown): void;
   problem(text: string): void;
+  /** Called before `problem` if the dashboard has refused the token. */
+  refused?(text: string): void;
 }
 
 /**
@@ -100,13 +107,14 @@ async function listen(
   if (response.body === null || !response.headers.get('content-type')?.startsWith('text/event-stream')) {
     // An expired login typically redirects to an HTML page.
     const { error } = (await withTimeout(response.json()).catch(() => ({}))) as { error?: string };
+    if (response.status === 401 && error?.includes('#token=')) listener.refused?.(error);
     return error ?? `unexpected response (HTTP ${response.status}); try reloading`;
   }
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
   for (;;) {
     const { done, value } = await withTimeout(reader.read());
-    if (done) return undefined;
+    if (done || connection.signal.aborted) return undefined;
     // Not a regular expression: those also treat U+2028 and U+2029 in a lock name as line ends.
     const lines = (text + value).split('\n');
     text = lines.pop() ?? '';

@@ -9,7 +9,7 @@
  */
 import { checkName, checkPrefix } from '../options/values.ts';
 import { type KeyRules, lockKeys, readWriteKeys, semaphoreKeys } from '../protocol/keys.ts';
-import { nameOfKey } from './keyspace.ts';
+import { type Kind, nameOfKey } from './keyspace.ts';
 
 /**
  * One split of a main key into `clientPrefix`, `prefix` and `name`. Here, `clientPrefix` is only what the
@@ -80,4 +80,10 @@ export function helperKeysAt({ clientPrefix, prefix, name }: Location, ownKeyPre
   const { fence, queue } = lockKeys(name, rules);
   const keys = [fence, queue, semaphoreKeys(name, rules).waiters, readWriteKeys(name, rules).requests];
   return keys.map((key) => clientPrefix + key);
+}
+
+/** The key of a location's queue, as our own client addresses it. */
+export function queueKeyAt(location: Location, kind: Kind, ownKeyPrefix: string): string {
+  const [, lock = '', semaphore = '', readWrite = ''] = helperKeysAt(location, ownKeyPrefix);
+  return { lock, semaphore, 'read-write lock': readWrite }[kind];
 }

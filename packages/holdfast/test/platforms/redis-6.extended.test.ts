@@ -4,6 +4,7 @@ import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { eventually, freePort, olderServers, startCluster, startServer } from '../../../testkit/src/index.ts';
 import { fromIoredis, Holdfast } from '../../src/index.ts';
+import { readMembers } from '../../src/integrations/ui/members.ts';
 import { readSnapshot } from '../../src/integrations/ui/snapshot.ts';
 import { OURS, useWorlds } from '../integrations/drop-ins/support.ts';
 import { clients, clusters, glideCluster } from '../suites/clients.ts';
@@ -131,6 +132,10 @@ describe.each(binaries)('$label', (binary) => {
       leases.map(({ name }) => name),
     );
     expect([...locks.values()]).toMatchObject(leases.map(({ fencingToken }) => ({ fencingToken })));
+    for (const { name } of leases.slice(1)) {
+      const { rows } = await readMembers(fromIoredis(client), { key: name, kind: 'leases' });
+      expect(rows, name).toHaveLength(1);
+    }
   });
 
   test('a Cluster works with every client, by polling', async () => {

@@ -59,6 +59,10 @@ export class ProcessCache {
     return this.cache.get(clientId)?.namespace;
   }
 
+  infoOf(clientId: string): ProcessCard {
+    return this.cache.get(clientId)?.info ?? { clientId };
+  }
+
   all(): ProcessCard[] {
     return [...this.cache.values()].map(({ info }) => info);
   }

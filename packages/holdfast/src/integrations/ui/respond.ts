@@ -5,6 +5,7 @@
  *     release          force-releases one lease
  *     events           server-sent events with the list of locks
  *     events?name=…    the same with the details of one lock
+ *     events?processes the same with the processes that hold or wait, for the search
  *     events?waits     the same with the wait-for graph
  *     anything else    the page
  */
@@ -12,6 +13,7 @@ import { createHash } from 'node:crypto';
 import { onAbort } from '../../util/abort.ts';
 import {
   type HttpRequest,
+  loginToken,
   type Rejection,
   type Rules,
   rejectChange,
@@ -20,6 +22,7 @@ import {
 } from './access.ts';
 import type { Details } from './details.ts';
 import { PAGE } from './generated.ts';
+import { pageQueryOf } from './paging.ts';
 import type { Watch } from './watch.ts';
 
 /**
@@ -41,7 +44,7 @@ export interface Parts {
   readonly details: Details;
   /** Aborts when the dashboard is closed. */
   readonly closed: AbortSignal;
-  /** The name of the server on the dashboard. */
+  /** The name of the server on the dashboard. Like `prefix`, it is sent only to those who may read. */
   readonly title: string;
   /** The `prefix` option as the user gave it, which the page displays. */
   readonly prefix: string | undefined;
@@ -93,15 +96,11 @@ const hashOf = (text: string) => `'sha256-${createHash('sha256').update(text).di
  * Builds the page, a single document that loads no other file. Its content security policy allows only the
  * script and the style that it contains.
  */
-function page({ rules, watch, title, prefix }: Parts): HttpResponse {
+function page({ rules, watch }: Parts): HttpResponse {
   const settings = JSON.stringify({
-    title,
-    prefix,
     release: rules.release,
     startedAt: watch.startedAt,
-    // If reading needs no access token, the page contains the access token, so that its buttons work.
-    // Otherwise the browser takes it from the `#token=…` of the URL.
-    ...(rules.tokenFor === 'changes' && rules.release && { token: rules.token }),
+    token: loginToken(rules),
   });
   const policy = [
     "default-src 'none'",
@@ -123,14 +122,12 @@ function page({ rules, watch, title, prefix }: Parts): HttpResponse {
       'content-security-policy': policy.join('; '),
       'x-frame-options': 'DENY',
     },
-    // All placeholders are replaced in one pass, because the title or access token may contain the name of
-    // one.
+    // All placeholders are replaced in one pass, because what replaces one may contain the name of another.
     body: PAGE.html.replace(/SETTINGS|STYLE|SCRIPT/g, (placeholder) => content[placeholder] ?? ''),
   };
 }
 
-function events({ method, query }: HttpRequest, { watch, details, closed }: Parts): HttpResponse {
-  const name = query.get('name');
+function events({ method, query }: HttpRequest, parts: Parts): HttpResponse {
   const headers = {
     ...SECURITY_HEADERS,
     // Without `no-transform`, a proxy that compresses the stream would buffer it until it has enough data.
@@ -143,13 +140,8 @@ function events({ method, query }: HttpRequest, { watch, details, closed }: Part
     const emit = (event: string) => (value: unknown) =>
       send(`event: ${event}\ndata: ${JSON.stringify(value)}\n\n`);
     const keepAlive = setInterval(() => send(':\n\n'), KEEP_ALIVE_MS);
-    const stop =
-      name !== null
-        ? repeat(() => details.of(name), emit('lock'))
-        : query.has('waits')
-          ? repeat(() => details.contendedLocks(watch.mostContended(MAX_GRAPH_LOCKS)), emit('waits'))
-          : watch.view(emit('change'));
-    const stopListening = onAbort(closed, () => queueMicrotask(end));
+    const stop = follow(query, parts, emit);
+    const stopListening = onAbort(parts.closed, () => queueMicrotask(end));
     return () => {
       clearInterval(keepAlive);
       stopListening();
@@ -157,6 +149,23 @@ function events({ method, query }: HttpRequest, { watch, details, closed }: Part
     };
   };
   return { status: 200, headers, body };
+}
+
+/** Emits the events that the query asks for, until the returned function is called. */
+function follow(
+  query: URLSearchParams,
+  { watch, details, title, prefix }: Parts,
+  emit: (event: string) => (value: unknown) => void,
+): () => void {
+  const name = query.get('name');
+  if (name !== null) {
+    const pages = { holders: pageQueryOf(query, 'holders'), queue: pageQueryOf(query, 'queue') };
+    return repeat(() => details.of(name, pages), emit('lock'));
+  }
+  if (query.has('waits'))
+    return repeat(() => details.contendedLocks(watch.mostContended(MAX_GRAPH_LOCKS)), emit('waits'));
+  if (query.has('processes')) return repeat(() => watch.directory(), emit('processes'));
+  return watch.view((change) => emit('change')({ ...change, title, prefix }));
 }
 
 /** Emits the result of `read`, or its error, every second until the returned function is called. */

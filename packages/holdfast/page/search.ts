@@ -1,0 +1,85 @@
+/**
+ * Finds locks by their names, and by any process that holds them or waits for them. A row names only its
+ * oldest holder, so the others are fetched while there is a search.
+ */
+import { fold, searchTextOf, wordsOf } from '../src/integrations/ui/search.ts';
+import type { Data, Directory, ProcessInfo, Row } from './data.ts';
+import { follow } from './server.ts';
+
+const PAUSE_MS = 1_000;
+
+interface Match {
+  /** Set if the row was found through a process that it does not name. */
+  readonly through?: { readonly info: ProcessInfo; readonly role: 'holders' | 'waiters' };
+}
+
+export class Search {
+  text = '';
+  /** Why some holders and waiters have not been searched, if that is so. */
+  gap: string | undefined;
+  #words: readonly string[] = [];
+  #locks = new Map<string, Directory['locks'][number]>();
+  #people = new Map<string, ProcessInfo>();
+  /** The text in which a row or a process is searched. */
+  readonly #texts = new WeakMap<Row | ProcessInfo, string>();
+  #end: (() => void) | undefined;
+
+  constructor(
+    private readonly data: Data,
+    private readonly onChange: () => void,
+  ) {}
+
+  set(text: string): void {
+    this.text = text;
+    this.#words = wordsOf(text);
+    if (this.#words.length > 0) {
+      if (this.#end !== undefined) return;
+      this.gap = 'searching holders and waiters…';
+      this.#read();
+      return;
+    }
+    this.#end?.();
+    this.#end = this.gap = undefined;
+    this.#locks.clear();
+  }
+
+  /** Each word has to be in the lock's name, or else in one and the same process. */
+  match(row: Row): Match | undefined {
+    const words = this.#words.filter((word) => !this.#textOf(row).includes(word));
+    const isMatch = (info: ProcessInfo | undefined) =>
+      info !== undefined && words.every((word) => this.#textOf(info).includes(word));
+    if (words.length === 0 || isMatch(this.data.who(row.clientId))) return {};
+    for (const role of ['holders', 'waiters'] as const) {
+      const clientIds = this.#locks.get(row.name)?.[role] ?? [];
+      const info = clientIds.map((id) => this.#people.get(id)).find(isMatch);
+      if (info !== undefined) return { through: { info, role } };
+    }
+    return undefined;
+  }
+
+  #textOf(one: Row | ProcessInfo): string {
+    const text = this.#texts.get(one) ?? ('name' in one ? fold(one.name) : searchTextOf(one));
+    this.#texts.set(one, text);
+    return text;
+  }
+
+  /** Disconnects after each reply, because browsers allow only six connections per server. */
+  #read(): void {
+    const problem = (text: string) => {
+      this.gap = `holders and waiters could not be searched: ${text}`;
+      this.onChange();
+    };
+    const event = (value: unknown) => {
+      this.#end?.();
+      const timer = setTimeout(() => this.#read(), this.data.last?.everyMs ?? PAUSE_MS);
+      this.#end = () => clearTimeout(timer);
+      const directory = value as Directory;
+      if (directory.problem !== undefined) return problem(directory.problem);
+      this.gap = undefined;
+      this.#locks = new Map(directory.locks.map((lock) => [lock.name, lock]));
+      this.#people = new Map(directory.people.map((info) => [info.clientId, info]));
+      this.onChange();
+    };
+    this.#end = follow('?processes', { event, problem });
+  }
+}
