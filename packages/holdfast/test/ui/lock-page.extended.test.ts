@@ -109,6 +109,17 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     expect(await tab.locator('.state').textContent()).toBe('Semaphore: 122 of 500 permits held, 121 holders');
   });
 
+  test("says when an operator's limit is in force", async () => {
+    const scene = await start();
+    const seats = scene.process('app').semaphore('seats', { limit: 5 });
+    await seats.acquire();
+    const tab = await scene.open({ hash: '#/lock/seats' });
+    await tab.getByText('1 of 5 permits held').waitFor();
+    expect(await tab.getByText("Operator's limit").count()).toBe(0);
+    await scene.process('operator').semaphore('seats').setLimit(2);
+    await tab.getByText(/^Operator's limit: 2, set .* ago; the code's limit was 5\.$/).waitFor();
+  });
+
   test('does not count the permits of one lease as several holders', async () => {
     const scene = await start();
     await scene.process('app').semaphore('seats', { limit: 5 }).acquire(3);
