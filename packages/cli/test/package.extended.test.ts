@@ -151,7 +151,16 @@ describe('the reviewer', { timeout: 60_000 }, () => {
         .split('\n----\n\n')
         .filter((text) => /Copyright \(c\) .*Permission is hereby granted/s.test(text))
         .map((text) => text.slice(0, text.indexOf(' ')));
-    expect(licensed('bundle')).toEqual(['commander', 'web-tree-sitter']);
+    expect(licensed('bundle')).toEqual([
+      '@exodus/bytes',
+      'commander',
+      'fast-string-truncated-width',
+      'fast-string-width',
+      'fast-wrap-ansi',
+      'ignore',
+      'picomatch',
+      'web-tree-sitter',
+    ]);
     const needed = readdirSync(join(installed, 'packages/review/grammars'))
       .filter((file) => file.endsWith('.br'))
       .map((file) => file.replace('.wasm.br', '').replace('csharp', 'c-sharp').replace('tsx', 'typescript'));
