@@ -7,3 +7,4 @@ export { jsonDocument, runProgram, runToEnd } from './program.ts';
 export { UsageError } from './redis-url.ts';
 export { type BaseReport, type ReportOf, Reports } from './reports.ts';
 export { WorkerHandle } from './worker-handle.ts';
+export { columnsOf, wrap } from './wrap.ts';

@@ -1,6 +1,7 @@
+import { wrap } from '@holdfast/example-common';
 import { expect, test } from 'vitest';
 import { barChart } from '../src/report/bar-chart.ts';
-import { countsOf, legible, notRunOf, toneOf, totalOf, verdictOf, wrap } from '../src/report/format.ts';
+import { countsOf, legible, notRunOf, toneOf, totalOf, verdictOf } from '../src/report/format.ts';
 import { marketCharts } from '../src/report/market-view.ts';
 import { markup } from '../src/report/markup.ts';
 import { page } from '../src/report/page.ts';
@@ -154,6 +155,7 @@ test('values are legible: on one line, without escape sequences, times and hashe
 test('lines break at spaces where there are any, and never exceed the width', () => {
   expect(wrap('one two three', 7)).toEqual(['one two', 'three']);
   expect(wrap('abcdefgh ij', 3)).toEqual(['abc', 'def', 'gh', 'ij']);
+  expect(wrap('锁锁锁 e\u0301e\u0301', 4)).toEqual(['锁锁', '锁', 'éé']);
   expect(wrap('', 5)).toEqual(['']);
 });
 

@@ -1,7 +1,6 @@
 /** `holdfast-lab list`. */
-import { dim } from '@holdfast/example-common';
+import { dim, wrap } from '@holdfast/example-common';
 import Table from 'cli-table3';
-import { wrap } from '../report/format.ts';
 import type { LabStep } from '../report/report.ts';
 import { screenWidth } from './screen.ts';
 

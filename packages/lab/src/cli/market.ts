@@ -1,7 +1,6 @@
 /** `holdfast-lab market`. */
-import { bad, type Cleanup, dim, good, jsonDocument } from '@holdfast/example-common';
+import { bad, type Cleanup, dim, good, jsonDocument, wrap } from '@holdfast/example-common';
 import { isLoopback, type Setting, settingOf } from '../market/setting.ts';
-import { wrap } from '../report/format.ts';
 import { chapterComparison } from '../report/market-comparison.ts';
 import type { Expectation, Finding, MarketFigures, MarketReport } from '../report/market-report.ts';
 import { outcomesOf } from '../report/market-view.ts';

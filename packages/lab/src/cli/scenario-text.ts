@@ -1,7 +1,7 @@
 /** Prints the result of a scenario on a terminal. */
-import { bad, dim, good, paint } from '@holdfast/example-common';
+import { bad, dim, good, paint, wrap } from '@holdfast/example-common';
 import Table from 'cli-table3';
-import { countsOf, shownHeading, toneOf, verdictOf, wrap } from '../report/format.ts';
+import { countsOf, shownHeading, toneOf, verdictOf } from '../report/format.ts';
 import type { ScenarioReport, StepReport, Trace } from '../report/report.ts';
 import { legendOf, type Row, rowsOf } from '../report/sequence.ts';
 import { screenWidth } from './screen.ts';

@@ -3,7 +3,7 @@
  * All sizes are in px.
  */
 
-import { wrap } from './format.ts';
+import { columnsOf, wrap } from '@holdfast/example-common';
 import type { Row } from './sequence.ts';
 
 /**
@@ -102,5 +102,5 @@ function charactersIn(width: number): number {
 }
 
 export function widthOf(text: string): number {
-  return text.length * CHARACTER;
+  return columnsOf(text) * CHARACTER;
 }

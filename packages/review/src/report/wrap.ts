@@ -1,4 +1,6 @@
 /** Fits text into the width of a terminal. */
+import widthOf from 'fast-string-width';
+import { wrapAnsi } from 'fast-wrap-ansi';
 
 const DEFAULT_COLUMNS = 80;
 const MIN_COLUMNS = 40;
@@ -12,45 +14,24 @@ export function pathColumnsOf(stream: Pick<NodeJS.WriteStream, 'columns' | 'isTT
   return stream.isTTY ? columnsOf(stream) : Number.POSITIVE_INFINITY;
 }
 
-const WIDE =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u;
+export const fits = (text: string, columns: number): boolean => widthOf(text) <= columns;
 
-/** The longest start of the text that fits. East Asian characters and emoji take two columns. */
-function fitting(text: string, columns: number): string {
-  let [length, width] = [0, 0];
-  for (const sign of text) {
-    width += WIDE.test(sign) ? 2 : 1;
-    if (width > columns) break;
-    length += sign.length;
-  }
-  return text.slice(0, length);
-}
-
-export const fits = (text: string, columns: number): boolean =>
-  text.length * 2 <= columns || fitting(text, columns) === text;
+/** A line of minified code may have a megabyte, of which only the start has to be wrapped. */
+const MAX_CODE_UNITS_PER_COLUMN = 8;
 
 export function truncated(text: string, columns: number): string {
-  return fits(text, columns) ? text : `${fitting(text, columns - 1)}…`;
+  if (fits(text, columns)) return text;
+  const start = text.slice(0, columns * MAX_CODE_UNITS_PER_COLUMN);
+  return `${wrapAnsi(start, columns - 1, { hard: true, wordWrap: false, trim: false }).split('\n')[0]}…`;
 }
 
-/** Breaks between cells (two spaces) or words, else after a slash. Further lines start with `indent`. */
+/** The first line keeps its own indentation, and further lines start with `indent`. */
 export function wrapped(text: string, columns: number, indent = ''): string[] {
-  const lines: string[] = [];
-  let rest = text.trimEnd();
-  while (!fits(rest, columns)) {
-    const head = fitting(rest, columns);
-    const start = rest.search(/\S/);
-    const ends = [
-      rest.lastIndexOf('  ', head.length),
-      rest.lastIndexOf(' ', head.length),
-      head.lastIndexOf('/') + 1,
-    ];
-    // A break that leaves most of the line empty is still better than one within a word.
-    const end = ends.find((at) => at > columns / 3) ?? ends.find((at) => at > start + 1) ?? head.length;
-    lines.push(rest.slice(0, end).trimEnd());
-    rest = indent + rest.slice(end).trimStart();
-  }
-  return [...lines, rest];
+  if (fits(text.trimEnd(), columns)) return [text.trimEnd()];
+  const own = text.slice(0, text.search(/\S/));
+  return wrapAnsi(text, columns - Math.max(own.length, indent.length), { hard: true })
+    .split('\n')
+    .map((line, i) => (i === 0 ? own : indent) + line);
 }
 
 /** A command for a POSIX shell, with line continuations, so that it can still be pasted. */
