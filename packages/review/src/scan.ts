@@ -20,7 +20,7 @@ import { RULES } from './rules/rules.ts';
 import { ttlOf } from './rules/ttl.ts';
 import { misspeltLines, silenceOf } from './silence/comments.ts';
 import { commentsOnEntry, commentsOnUnread, type DoubtComment } from './silence/doubts.ts';
-import { REDIS } from './vocabulary.ts';
+import { REDIS, REDIS_BY_NAME } from './vocabulary.ts';
 
 export interface Scan {
   readonly findings: readonly DetailedFinding[];
@@ -133,6 +133,7 @@ function reviewSources(sources: readonly Source[], usesDjango: boolean, onUnit: 
     redisFiles: new Set(
       sources.filter(({ text }) => REDIS.test(text) || COMMANDS.test(text)).map(({ path }) => path),
     ),
+    namingRedis: new Set(sources.filter(({ text }) => REDIS_BY_NAME.test(text)).map(({ path }) => path)),
     frameworkFiles: new Set(
       sources
         .filter(({ language, text }) => mayUseFrameworkCache(language, text, usesDjango))

@@ -52,8 +52,11 @@ export const MONEY =
 /** Commands and methods that delete a key, decrement it, or remove a member. */
 export const REMOVE =
   /\b(h?del|getdel|delete|unlink|remove|[zsl]rem|decr?(by)?|decrement|decrease|forget|clear|drop|evict|unset|destroy|erase|discard|(lock)?release|un ?lock|free|leave)\b/;
-export const REDIS =
-  /redis(?!play|tribut|cover|patch)|valkey|keydb|jedis|lettuce|upstash|\brdb\b|\brclient\b|\bkv\b/i;
+/** The names of Redis, of its forks and of their clients. */
+export const REDIS_BY_NAME =
+  /redis(?!play|tribut|cover|patch)|valkey|keydb|jedis|lettuce|upstash|vercel\/kv|\brdb\b|\brclient\b/i;
+/** Weaker evidence, because many stores are called `kv`. */
+export const REDIS = new RegExp(`${REDIS_BY_NAME.source}|\\bkv\\b`, 'i');
 /** A counter or a collection of work in progress: weaker evidence than `SEMAPHORE`. */
 export const ACTIVE =
   /\b(active|running|busy|ongoing|processing|parallel|in (use|progress)|holders|leases|workers)\b/;

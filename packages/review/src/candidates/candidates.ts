@@ -32,6 +32,7 @@ export interface Candidate {
 /** What this pass has to know about the rest of the project. */
 interface Symbols {
   usesRedis(unit: Unit): boolean;
+  takesRedlock(call: Call, unit: Unit): boolean;
   /** The command that the project calls by this name. */
   alias(name: string, unit: Unit): string | undefined;
   functions(name: string, unit: Unit): readonly Fn[];
@@ -128,7 +129,7 @@ function callCandidates(search: Search, nodes: readonly Code[], name: string): C
   };
   const found: Candidate[] = [];
   for (const call of calls) {
-    const pattern = patternOf(call, nameOf(call), around);
+    const pattern = symbols.takesRedlock(call, unit) ? 'library' : patternOf(call, nameOf(call), around);
     if (pattern === undefined) continue;
     seen.add(call);
     const isChanged =

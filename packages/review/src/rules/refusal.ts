@@ -2,6 +2,8 @@
 import { groupBy } from '../multimap.ts';
 import { type Hold, releases } from './hold.ts';
 
+export const REFUSAL_NOTE = 'the work seems to run even if the lock is refused; check how the reply is used';
+
 const ASSERTION = /^(assert|check(state|argument|notnull)?$|require|ensure|invariant|istrue|abort|throw)/i;
 
 /** It takes the lock over, or passes the reply to a call that is meant to throw. */
@@ -27,5 +29,23 @@ export function ignoresRefusal(all: readonly Hold[]): boolean {
       holds.filter((hold) => hold.got === got && releases(hold)).flatMap((hold) => [...hold.criticalSection]);
     const unprotected = new Set(sections('no'));
     return unprotected.size > 0 && sections('yes').every((work) => unprotected.has(work));
+  });
+}
+
+/** The refusal is an exception, after which the code does all that a holder does. */
+export function swallowsRefusal(all: readonly Hold[]): boolean {
+  return groupBy(all, ({ entry }) => entry).some((holds) => {
+    const won = holds.filter(({ got, failed }) => got === 'yes' && !failed);
+    const work = won.flatMap((hold) => [...hold.criticalSection]);
+    // A function that leaves the lock to its caller may report the refusal in its result.
+    const caught = holds.filter(
+      ({ got, catchesOwnError, ends, retries, result }) =>
+        got === 'no' &&
+        catchesOwnError &&
+        ends === 'return' &&
+        !retries &&
+        won.some((hold) => releases(hold) || hold.result === result),
+    );
+    return work.length > 0 && work.every((one) => caught.some(({ works }) => works.has(one)));
   });
 }

@@ -94,7 +94,8 @@ export type Code =
   | (Node & { readonly is: 'defer'; readonly call: Code })
   /** Runs concurrently (a goroutine, a thread). */
   | (Node & { readonly is: 'spawn'; readonly call: Code })
-  | (Node & { readonly is: 'nothing' });
+  /** `unset`: the variable of a declaration without a value, as in `let lock;`. */
+  | (Node & { readonly is: 'nothing'; readonly unset?: Code });
 
 export interface Parameter {
   readonly name: string;

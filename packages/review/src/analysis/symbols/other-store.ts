@@ -1,24 +1,26 @@
 /**
  * Many stores have `get`, `set` and `delete`. This tells from a call whether its store is Redis.
  *
- * A call is not a Redis command if its key, or the name or type of its receiver, suggests another store,
- * such as Firestore, Memcached or a `sync.Map`. A lock there is at most a possible lock. So is a `get` and a
- * `set` of an object literal, if nothing suggests Redis.
+ * A store counts as Redis only if something points to it: the name, type or definition of the receiver, a
+ * command that only Redis has, or a mention in the file. Otherwise a `get` and a `set` are at most a possible
+ * lock. They still count as commands, so that a `delete` can release a lock that was taken elsewhere.
  *
- * A receiver that gets `SET … NX` or a script counts as Redis throughout its file. So does another store's
- * client with a neutral name, such as `mc = Client(…)`.
+ * A file may use Redis beside Firestore, Memcached or a `sync.Map`. A call whose key or receiver suggests
+ * such a store is no command at all.
  */
 import type { Call, Unit } from '../../syntax/code.ts';
 import { namesIn, walk } from '../../syntax/walk.ts';
 import { words } from '../../vocabulary.ts';
 import { type Command, setOptions } from '../redis/command.ts';
 import { COLLECTION } from '../values/collection.ts';
+import { callStack } from '../values/event.ts';
 import type { Scope } from '../values/scope.ts';
 import { identity, type Value } from '../values/value.ts';
 import { declaredType, parameterNamed } from './callee.ts';
+import { isFrameworkCache } from './client-quirks.ts';
 import type { SymbolTable } from './symbols.ts';
 
-/** A store is Redis unless something speaks against it. `unconfirmed`: only the stored value does. */
+/** `unconfirmed`: nothing points to Redis, or the stored value speaks against it. */
 export type Store = 'redis' | 'unconfirmed' | 'other';
 
 /** These match the output of `words`. */
@@ -47,13 +49,15 @@ export function storeOf(
     words(type),
   ];
   const says = (pattern: RegExp): boolean => receiver.some((one) => pattern.test(one));
-  if (says(REDIS_NAME) || REDIS_NAME.test(words(...namesakeTypes(call, scope, symbols)))) return 'redis';
-  if (says(PRODUCT)) return 'other';
-  if (of !== undefined && isDocument(of)) return 'other';
+  const namesakes = type === undefined ? namesakeTypes(call, scope, symbols) : [];
+  if (says(REDIS_NAME) || REDIS_NAME.test(words(...namesakes))) return 'redis';
+  if (says(PRODUCT) || isDocument(of)) return 'other';
   const isMapDelete = isGoMapDelete(call, scope, symbols);
-  if (says(CLIENT) && !isMapDelete) return 'redis';
+  const isDefined = isDefinedAsClient(call, of, scope, symbols);
+  const presumed = isDefined ? 'redis' : storeByFile(of, scope.unit, symbols);
+  if (says(CLIENT) && !isMapDelete) return presumed;
   if (isDocument(command.key) || command.key.is === 'object') return 'other';
-  if (isDefinedAsClient(call, scope, symbols)) return 'redis';
+  if (isDefined) return 'redis';
   const looksLikeDocument =
     !symbols.usesRedis(scope.unit) &&
     [of, command.key].some((one) => one && DOCUMENT_NAME.test(identity(one)));
@@ -64,8 +68,12 @@ export function storeOf(
       : 'other';
   // Redis stores strings, but a wrapper may serialise the object. Only a literal is surely not serialised yet.
   const isObject = call.args[1]?.value.is === 'object';
-  return isObject && !/store|storage/i.test(receiver.join()) ? 'unconfirmed' : 'redis';
+  return isObject && !/store|storage/i.test(receiver.join()) ? 'unconfirmed' : presumed;
 }
+
+/** The cache of Django or Laravel may well be Redis. */
+const storeByFile = (of: Value | undefined, unit: Unit, symbols: SymbolTable): Store =>
+  symbols.namesRedis(unit) || isFrameworkCache(of, unit, symbols) ? 'redis' : 'unconfirmed';
 
 /** `setnx`, `zadd` and a SET with NX need no further sign. */
 function hasCommonName({ verb, rest }: Command, { name }: Call, { unit }: Scope): boolean {
@@ -90,7 +98,8 @@ const namesakeTypes = ({ of }: Call, { unit }: Scope, symbols: SymbolTable): rea
 
 const isCollection = (type: string): boolean => COLLECTION.test(type.replace(/^\*/, ''));
 
-const isDocument = (value: Value): boolean => value.is === 'unknown' && DOCUMENT.test(value.name);
+const isDocument = (value: Value | undefined): boolean =>
+  value?.is === 'unknown' && DOCUMENT.test(value.name);
 
 const receiverOf = ({ of }: Call): string => namesIn(of).join('.');
 const clients = new WeakMap<Unit, ReadonlySet<string>>();
@@ -110,20 +119,28 @@ function clientsIn(unit: Unit): ReadonlySet<string> {
 
 const isRedisOnly = (call: Call): boolean =>
   call.of !== undefined &&
-  (/^(set_?nx|eval|p?setex$)/i.test(call.name) ||
-    (/^set/i.test(call.name) && namesIn(call).some((name) => /^nx$/i.test(name))));
+  (/^(set_?nx|eval|(p?setex|p?expire|getset|[zs]add|h[gs]et)$)/i.test(call.name) ||
+    (/^set/i.test(call.name) && namesIn(call).some((name) => /^(nx|ex|px)$/i.test(name))));
 
-/** `export const db = new Redis()`, in any file. */
-function isDefinedAsClient({ of }: Call, { unit }: Scope, symbols: SymbolTable): boolean {
-  return (
-    of?.is === 'name' &&
-    symbols
-      .constants(of.name, unit)
-      .some(
-        (one) =>
-          REDIS_NAME.test(words(...namesIn(one.code))) ||
-          (one.code.is === 'call' && one.code.name === 'createClient' && symbols.usesRedis(one.unit)),
-      )
+/** `export const db = new Redis()` in any file, unless this one has a `db` of its own; or a caller's client. */
+function isDefinedAsClient(
+  { of }: Call,
+  value: Value | undefined,
+  scope: Scope,
+  symbols: SymbolTable,
+): boolean {
+  const isFromCaller = value?.is === 'unknown' && /\bcreateClient\(/.test(value.name);
+  if (isFromCaller && callStack({ scope, line: 0 }).some((frame) => symbols.namesRedis(frame.scope.unit)))
+    return true;
+  const isImported =
+    of?.is === 'name' ? !parameterNamed(of.name, scope) : of?.is === 'member' && of.of.is === 'name';
+  if (!isImported || of === undefined || !('name' in of)) return false;
+  const all = symbols.constants(of.name, scope.unit);
+  const own = all.filter(({ unit }) => unit === scope.unit);
+  return (own.length > 0 ? own : all).some(
+    ({ code, unit }) =>
+      REDIS_NAME.test(words(...namesIn(code))) ||
+      (code.is === 'call' && code.name === 'createClient' && symbols.namesRedis(unit)),
   );
 }
 

@@ -56,8 +56,8 @@ const assignment: Rule = (tree, reader) => {
 
 const declarator: Rule = (tree, reader) => {
   const value = field(tree, 'value');
-  if (value === undefined) return { is: 'nothing', line: tree.line };
   const target = reader.code(field(tree, 'name'));
+  if (value === undefined) return { is: 'nothing', unset: target, line: tree.line };
   const node = namedValue(value, target.is === 'name' ? target.name : '', reader);
   return { is: 'assign', declares: true, target, value: node, line: tree.line };
 };
