@@ -59,7 +59,7 @@ export async function scan(
   paths: readonly string[],
   { exclude = [], includeTests = false, progress }: ScanOptions = {},
 ): Promise<Scan> {
-  const { files, unsupported, vendored, unlisted } = await findFiles(paths, exclude);
+  const { files, unsupported, vendored, ignored, unlisted } = await findFiles(paths, exclude);
   const { sources, lines, skipped, unreadLines, usesDjango } = await load(files, unsupported, (done) =>
     progress?.('reading', done, files.length),
   );
@@ -117,7 +117,7 @@ export async function scan(
     inventory,
     files: files.length,
     lines,
-    skipped,
+    skipped: ignored.length > 0 ? new Map([...skipped, ['in .gitignore', ignored]]) : skipped,
     broken,
     unreadLines,
     vendored,

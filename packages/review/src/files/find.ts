@@ -1,11 +1,11 @@
 /** Finds the source files to review, respecting .gitignore. */
 
 import { realpath, stat } from 'node:fs/promises';
-import { basename, extname, join, normalize, relative, sep } from 'node:path';
+import { basename, extname, join, normalize, relative, resolve, sep } from 'node:path';
 import { push } from '../multimap.ts';
 import type { Language } from '../syntax/code.ts';
 import { type Context, contextOf } from './context.ts';
-import { globToRegExp } from './exclude.ts';
+import { type Spellings, without } from './exclude.ts';
 import { vendoredFolderOf } from './foreign.ts';
 import { type Entry, list, type Unlisted } from './list.ts';
 import { languageOfScript } from './shebang.ts';
@@ -57,25 +57,31 @@ export async function findFiles(
   files: SourceFile[];
   unsupported: string[];
   vendored: string[];
+  /** The source files that a `.gitignore` matches. */
+  ignored: string[];
   unlisted: Map<Unlisted, string[]>;
 }> {
   const folders = new Map<string, Unlisted>();
   const vendored = new Map<string, string>();
   const unsupported = new Set<string>();
   const found = new Map<string, SourceFile>();
-  const excluded = exclude.map(globToRegExp);
+  const ignored = new Map<string, string>();
   for (const path of paths) {
-    for await (const { path: file, why, inside, named, language } of entriesUnder(path, excluded)) {
+    for await (const { path: file, why, isIgnored, inside, named, language } of entriesUnder(path, exclude)) {
       const folder = vendoredFolderOf(inside);
       if (folder !== undefined) vendored.set(file, join(path, folder));
       else if (why !== undefined) folders.set(file, why);
+      else if (isIgnored) ignored.set(resolve(file), file);
       else if (language === undefined || language === 'unsupported') unsupported.add(file);
       else await addOnce(found, { path: file, language, context: contextOf(inside), named });
     }
   }
   const files = [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
-  // Another of the paths may have named a vendored folder or file.
-  for (const { path } of files) vendored.delete(normalize(path));
+  // Another of the paths may have named what was skipped.
+  for (const { path } of files) {
+    vendored.delete(normalize(path));
+    ignored.delete(resolve(path));
+  }
   const unlisted = new Map<Unlisted, string[]>();
   for (const [folder, why] of folders)
     if (why === 'not readable' || paths.every((path) => relative(path, folder) !== ''))
@@ -83,6 +89,7 @@ export async function findFiles(
   return {
     files,
     unlisted,
+    ignored: [...ignored.values()].sort(),
     unsupported: [...unsupported].sort(),
     vendored: [...new Set(vendored.values())].sort(),
   };
@@ -96,7 +103,7 @@ interface FoundEntry extends Entry {
 }
 
 /** The source files and unlisted folders at one path of the command line, without the excluded ones. */
-async function* entriesUnder(path: string, excluded: readonly RegExp[]): AsyncGenerator<FoundEntry> {
+async function* entriesUnder(path: string, exclude: readonly string[]): AsyncGenerator<FoundEntry> {
   const stats = await stat(path).catch((error: NodeJS.ErrnoException) => {
     throw new UsageError(
       error.code === 'ENOENT'
@@ -110,22 +117,27 @@ async function* entriesUnder(path: string, excluded: readonly RegExp[]): AsyncGe
     throw new UsageError(
       `${path}: unsupported file type (supported: ${Object.keys(LANGUAGES).join(' ')}, or a shebang for one of these languages)`,
     );
-  const entries: Iterable<Entry> | AsyncIterable<Entry> = named ? [{ path }] : list(path);
-  for await (const entry of entries) {
+  const listed: Entry[] = named ? [{ path }] : await list(path);
+  const entries = listed
+    .filter(({ path: file, why }) => named || why || languageOf(file) || extname(file) === '')
+    .map((entry) => ({ ...entry, spellings: spellingsOf(entry.path, path) }));
+  for (const { spellings, ...entry } of exclude.reduce(without, entries)) {
     const { path: file, why } = entry;
+    const [inside] = spellings;
     const known = ownLanguage ?? languageOf(file);
     const mayBeScript = why === undefined && known === undefined;
-    if (mayBeScript && extname(file) !== '') continue;
-    const inside = withSlashes(relative(path, file) || basename(file));
-    // An anchored pattern may also start at the working directory, or spell the path as it was given.
-    const spellings = [inside, withSlashes(relative('.', file)), withSlashes(file)];
-    const matches = (pattern: RegExp): boolean =>
-      pattern.source.startsWith('^') ? spellings.some((one) => pattern.test(one)) : pattern.test(inside);
-    if (excluded.some(matches) || (mayBeScript && vendoredFolderOf(inside) !== undefined)) continue;
+    if (mayBeScript && vendoredFolderOf(inside) !== undefined) continue;
     const language = mayBeScript ? await languageOfScript(file) : known;
     if (!mayBeScript || language !== undefined) yield { ...entry, inside, named, language };
   }
 }
+
+/** An anchored pattern may also start at the working directory, or spell the path as it was given. */
+const spellingsOf = (file: string, root: string): Spellings => [
+  withSlashes(relative(root, file) || basename(file)),
+  withSlashes(relative('.', file)),
+  withSlashes(file),
+];
 
 const withSlashes = (path: string): string => path.split(sep).join('/');
 

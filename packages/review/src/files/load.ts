@@ -113,7 +113,7 @@ export async function load(
     onFile(i);
     const read = await readSource(file.path, file.named);
     if ('skipped' in read) {
-      push(skipped, read.skipped, file.path);
+      push(skipped, mayLock(read.strings ?? '') ? 'binary or UTF-16 without a BOM' : read.skipped, file.path);
       continue;
     }
     const { text } = read;

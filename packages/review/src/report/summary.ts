@@ -1,5 +1,6 @@
 /** What was reviewed, and what was left out. */
 
+import type { Skipped } from '../files/read.ts';
 import type { InventoryEntry } from '../finding.ts';
 import { ENDLESS_FLAG_REASONS } from '../inventory/flags.ts';
 import type { Scan } from '../scan.ts';
@@ -107,12 +108,15 @@ export function skippedFolders({ unlisted }: Scan): string[] {
   );
 }
 
+/** No doubt names these files, although they may be somebody's source code. */
+const ALWAYS_NAMED: readonly Skipped[] = ['binary', 'in .gitignore'];
+
 export function summary(scan: Scan): string[] {
   const { skipped, vendored, broken, missingReasons } = scan;
   const rest = [
     ...[...skipped].map(
       ([why, all]) =>
-        `${pluralise(all.length, 'file')} skipped: ${why}${all.length <= 3 ? ` (${all.map(printable).join(', ')})` : ''}`,
+        `${pluralise(all.length, 'file')} skipped: ${why}${all.length <= 3 || ALWAYS_NAMED.includes(why) ? ` (${all.map(printable).join(', ')})` : ''}`,
     ),
     ...(vendored.length > 0
       ? [

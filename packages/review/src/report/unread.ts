@@ -15,6 +15,7 @@ const PERMISSIONS = 'Check that it exists and that you have permission to read i
 const FILES = [
   ['too large', 'Check it for locks. A file of up to 3 MB is reviewed if you name it on the command line.'],
   ['minified', 'Check that its original source is reviewed, or name it on the command line.'],
+  ['binary or UTF-16 without a BOM', 'Check its encoding, and save it as UTF-8.'],
   ['not readable', PERMISSIONS],
   ['unsupported language', BY_HAND],
 ] as const;
