@@ -188,9 +188,9 @@ describe('two permits', () => {
     expect(await settled(holdfast.semaphore(name, { limit: 2 }).tryAcquire({ permits: 2 }))).toBeUndefined();
   });
 
-  test('are not granted by a majority that does not know that the limit is 1', async () => {
+  test('are not granted by a majority that does not know that an operator has set the limit to 1', async () => {
     const { holdfast, name, settled } = await setUp();
-    await server().command('HSET', name, 'limit', '1 100', 'high', 1);
+    await server().command('HSET', name, 'limit', '1 100', 'high', 1, 'set', Date.now() * 1_000);
     const trying = holdfast.semaphore(name, { limit: 2 }).tryAcquire({ permits: 2 });
     expect(await settled(trying).catch(() => undefined)).toBeUndefined();
   });

@@ -48,7 +48,7 @@ describe('a semaphore over three nodes', () => {
   }
 
   it.for([undefined, 9])(
-    'all() goes by the stored limit of a tenant whose limit option is %s',
+    "all() goes by the operator's limit of a tenant whose limit option is %s",
     async (limit) => {
       await using peer = await nodes.open();
       const { holdfast } = peer;
@@ -56,6 +56,7 @@ describe('a semaphore over three nodes', () => {
       const total = holdfast.semaphore(`${id}:global`, { limit: 3 });
       const tenant = holdfast.semaphore(`${id}:tenant`, { limit: 1 });
       const running = await tenant.acquire();
+      await tenant.setLimit(1);
       await total.use(() => {});
       await peer.drain();
       const job = holdfast.all([total, holdfast.semaphore(tenant.name, { limit })]).use(() => {});

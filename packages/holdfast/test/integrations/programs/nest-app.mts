@@ -67,7 +67,9 @@ class Reports {
 @Module({
   imports: [
     ScheduleModule.forRoot(),
-    HoldfastModule.forRootAsync({ useFactory: async () => ({ client: redis, prefix: false, label: 'nest' }) }),
+    HoldfastModule.forRootAsync({
+      useFactory: async () => ({ client: redis, prefix: false, label: 'nest' }),
+    }),
   ],
   providers: [Invoices, Reports],
 })
