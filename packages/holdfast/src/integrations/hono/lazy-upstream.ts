@@ -38,4 +38,9 @@ export class LazyUpstream {
   forget(): void {
     this.upstream?.forget();
   }
+
+  /** Call this after `forget` if the response is complete, so that nothing will abort the signal. */
+  settle(): void {
+    this.upstream?.settle();
+  }
 }
