@@ -105,7 +105,7 @@ await once(next.signal, 'abort', { signal: AbortSignal.timeout(150) }).catch(() 
 // The same with permits.
 const seats = holdfast.semaphore('seats', { limit: 2, slots: true, renewEveryMs: 100 });
 const seat = await seats.acquire(2);
-const queued = other.semaphore('seats', { limit: 3, slots: true }).acquire();
+const queued = other.semaphore('seats', { limit: 2, slots: true }).acquire();
 await failing(seats.acquire({ permits: 1, waitMs: 20 }));
 while ((await admin.client.zcard('holdfast:{seats}:waiters:')) === 0);
 for (const one of [seats, seat, seat.slots, seat.signal]) look(one);

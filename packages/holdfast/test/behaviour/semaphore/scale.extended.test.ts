@@ -176,9 +176,9 @@ describe('a semaphore', { timeout: 60_000 }, () => {
     expect(keys).toEqual(known.sort());
     for (const key of keys) expect(Number(await server.command('PTTL', key)), key).toBeGreaterThan(0);
     expect(Number(await server.command('PTTL', seats.name))).toBeGreaterThan(86_400_000);
-    await server.command('PEXPIRE', seats.name, 90_000_000);
+    await server.command('PEXPIRE', seats.name, 60_000_000);
     await held.renew(86_400_000);
-    expect(Number(await server.command('PTTL', seats.name))).toBeGreaterThan(93_000_000);
+    expect(Number(await server.command('PTTL', seats.name))).toBeGreaterThan(86_400_000);
     await waiting;
     await held.release();
     await seats.setLimit(2);
