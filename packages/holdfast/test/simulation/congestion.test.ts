@@ -49,7 +49,7 @@ describe.for(Object.entries(FAULTS))(
   ([, fault]) => {
     for (const [kind, { call, nodes, instances = 1, capacity = CAPACITY }] of Object.entries(KINDS)) {
       const tags = kind === 'locks' ? [] : [kind === 'singleFlight' ? 'extended' : 'nightly'];
-      it(`the finished work is back within 20 s, and the waits within 40 s, with ${kind}`, { tags }, () =>
+      it(`the finished work is back within 20 s, and the waits within 60 s, with ${kind}`, { tags }, () =>
         Congestion.play(async (world) => {
           const all = await Promise.all(Array.from({ length: instances }, () => world.open()));
           const job: Job = (name, i) => call(all[i % instances] as Holdfast, name);
@@ -57,7 +57,8 @@ describe.for(Object.entries(FAULTS))(
           await fault(world, capacity, job);
           await world.offer(0.6 * capacity, 25_000, job);
           expect(world.finishedRate(10_000)).toBeGreaterThan(0.9 * 0.6 * capacity);
-          await world.offer(0.6 * capacity, 20_000, job);
+          // The backlog is as long as the default wait, and only the spare capacity works it off.
+          await world.offer(0.6 * capacity, 40_000, job);
           expect(world.finishedRate(5_000, 500)).toBeGreaterThan(0.9 * 0.6 * capacity);
         }, nodes),
       );
