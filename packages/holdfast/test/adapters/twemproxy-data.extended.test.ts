@@ -36,7 +36,7 @@ describe.skipIf(!hasTwemproxy()).each(KINDS)('%s behind twemproxy', (kind) => {
   async function open(hashTags: boolean, shards = servers, options?: Partial<HoldfastOptions>) {
     const proxy = await startTwemproxy(shards, { hashTags });
     const { client, end } = await clients[kind]({ port: proxy.port }, OPTIONS[kind]);
-    const holdfast = new Holdfast(client, { ...PATIENT, ...options, prefix: 'lock' }).on('warning', () => {});
+    const holdfast = new Holdfast(client, { ...PATIENT, prefix: 'lock', ...options }).on('warning', () => {});
     onTestFinished(() => holdfast.close().then(end).then(proxy.shutdown));
     const get = (key: string) => recogniseClient(client).send({ name: 'GET', keys: [key] });
     return { holdfast, get };
@@ -60,6 +60,18 @@ describe.skipIf(!hasTwemproxy()).each(KINDS)('%s behind twemproxy', (kind) => {
         await expect(increment(holdfast, name, key)).rejects.toThrow('behind a sharding proxy put the same');
         expect(await copiesOf(key)).toEqual([0, 0]);
       }
+    });
+
+    test('needs the tag of a prefix that has one, unless there is only one shard', async () => {
+      const { holdfast, get } = await open(true, servers, { prefix: '{bank}' });
+      const key = fresh('count');
+      await expect(increment(holdfast, fresh('account'), key)).rejects.toThrow('put the same {tag}');
+      expect(await copiesOf(key)).toEqual([0, 0]);
+      await increment(holdfast, fresh('account'), `{bank}:${key}`);
+      expect(await get(`{bank}:${key}`)).toBe('1');
+      const single = await open(true, servers.slice(0, 1), { prefix: '{bank}' });
+      await increment(single.holdfast, fresh('account'), key);
+      expect(await single.get(key)).toBe('1');
     });
 
     test('writes where the application reads, with that tag', async () => {
