@@ -1,7 +1,7 @@
 /** `all()` gives way in a deadlock with nested calls, and is then served, whichever order their names have. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { aborted } from '../../../../testkit/src/index.ts';
+import { aborted, eventually } from '../../../../testkit/src/index.ts';
 import { Holdfast, MemoryServer } from '../../../src/index.ts';
 import { clients } from '../../suites/clients.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
@@ -60,4 +60,32 @@ describe.for([
     });
     expect(await loops).toEqual([true, true, true, true]);
   });
+});
+
+test.for([
+  { limit: 1, lock: 'job' },
+  { limit: 2, lock: 'job' },
+  { limit: 2, lock: 'task' },
+])('sets stop giving way once the nested calls have ended: %j', async ({ limit, lock }) => {
+  const [one, other] = [await inMemory(), await inMemory()];
+  const name = freshName();
+  const poolOf = (holdfast: Holdfast) => holdfast.semaphore(`${name}:pool`, { limit });
+  const work = () => sleep(1);
+  let [jobs, grants, isOver] = [0, 0, false];
+  one.on('acquired', () => grants++);
+  const loop = async () => {
+    for (; !isOver; jobs++) await one.all([poolOf(one), `${name}:${lock}`]).use(work);
+  };
+  const loops = Promise.all(Array.from({ length: 6 }, loop));
+  const moreJobs = (count: number, until = jobs + count) => eventually(() => jobs >= until);
+  await moreJobs(6);
+  await Promise.all([1, 2].map(() => poolOf(other).use(() => other.lock(`${name}:${lock}`).use(work))));
+  await moreJobs(24);
+
+  const before = { jobs, grants };
+  await moreJobs(24);
+  isOver = true;
+  // A job takes two grants, and one more each time that it gives way. One job is in progress at either end.
+  expect(grants - before.grants).toBeLessThanOrEqual(2 * (jobs - before.jobs) + 4);
+  await loops;
 });
