@@ -30,6 +30,8 @@ export async function start(context: SceneContext, limit: number, work: () => vo
   context.monitor.setHolders([]);
   work();
   await begun(phase, limit);
+  // Redis has no limit to show until the first call has stored one.
+  context.timeline.watch().catch((error: Error) => context.reports.fail(error));
   await observe(phase, 0);
   return () => ({ ...figures(phase, 0), answeredAfterMs, servedAfterMs: null });
 }

@@ -35,7 +35,6 @@ async function operate(context: SceneContext): Promise<Change[]> {
   };
   const work = () => {
     for (const member of context.members) member.send({ do: 'work', tasks: TASKS });
-    context.timeline.watch().catch((error: Error) => context.reports.fail(error));
   };
   const measured: Measured[] = [];
   heading('1  The limit is 4', "   That is the limit in the workers' code.");
