@@ -7,7 +7,7 @@
 import { scripts } from '../lua/generated-all.ts';
 import { keySlot } from '../protocol/hash-slot.ts';
 import { readWriteKeys, semaphoreKeys, sharedFenceKey } from '../protocol/keys.ts';
-import { entryKind } from '../protocol/wire-format.ts';
+import { entryKind, type ServerRole } from '../protocol/wire-format.ts';
 import type { Features } from './capabilities.ts';
 import type { Snapshot } from './guard.ts';
 import type { StoredReadWrite } from './read-write.ts';
@@ -26,18 +26,26 @@ import { fenceGroup, SharedFence } from './redis/shared-fence.ts';
 import type { SemaphoreRules, StoredLock, StoredLocks, StoredSemaphore } from './stored.ts';
 import type { CallLimits } from './target.ts';
 
-/**
- * The scripts whose concurrent calls may be sent as one command: see `redis/batcher.ts`. A collected call is
- * lost if the program quits its client in the same tick, so adding a script breaks programs that do that.
- */
-const BATCHABLE = new Batchable({
-  renewals: [scripts.renew, scripts.semaphoreRenew, scripts.readWriteRenew],
-  releases: [scripts.release, scripts.semaphoreRelease, scripts.readWriteRelease],
-  growing: [
-    ...[scripts.take, scripts.acquire, scripts.acquireRead, scripts.commit],
-    ...[scripts.semaphoreAcquire, scripts.readWriteAcquire],
-  ],
-});
+/** The scripts whose concurrent calls may be sent as one command: see `redis/batcher.ts`. */
+const BATCHABLE: Record<ServerRole, Batchable> = {
+  'sole server': new Batchable({
+    renewals: [scripts.renew, scripts.semaphoreRenew, scripts.readWriteRenew],
+    releases: [scripts.release, scripts.semaphoreRelease, scripts.readWriteRelease],
+    growing: [
+      scripts.acquire,
+      scripts.acquireRead,
+      scripts.commit,
+      scripts.semaphoreAcquire,
+      scripts.readWriteAcquire,
+    ],
+  }),
+  'quorum node': new Batchable({
+    renewals: [scripts.renew],
+    // Not `slotsRelease`: a collected release is lost if the program quits its client in the same tick.
+    releases: [scripts.release],
+    growing: [scripts.take, scripts.vote, scripts.slotsVote],
+  }),
+};
 
 export class CompleteStore extends RedisStore {
   private readonly tableServer: TableServer = {
@@ -51,8 +59,8 @@ export class CompleteStore extends RedisStore {
   private readonly fences: KnownFences;
   private readonly sharedFence: SharedFence;
 
-  constructor(options: RedisStoreOptions) {
-    super(options, BATCHABLE);
+  constructor(options: RedisStoreOptions, role: ServerRole = 'sole server') {
+    super(options, BATCHABLE[role]);
     Object.assign(this.capabilities, {
       semaphore: (name, rules) => this.semaphore(name, rules),
       readWrite: (name) => this.readWrite(name),
