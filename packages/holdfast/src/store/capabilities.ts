@@ -18,6 +18,8 @@ export interface Features {
    * Returns `undefined` if one script cannot take them, for example since they are on different servers.
    */
   together(locks: readonly StoredLock[], snapshot?: Snapshot): StoredLocks | undefined;
+  /** Sends the releases that `release` starts as one command, or a few, before it returns. */
+  inOneBatch<T>(release: () => T): T;
   /** Present if the store supports `localTurns`, which means that its locks and permits are `Passable`. */
   readonly localTurns: true;
 }
