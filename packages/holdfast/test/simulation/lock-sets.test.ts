@@ -201,3 +201,21 @@ test.each(['job', 'task'])(
       expect(Math.max(...waits)).toBeLessThan(400);
     }),
 );
+
+test('a nested set changes its order for one that has changed its own, since it keeps the outer lease', () =>
+  inMemory(async (open) => {
+    const [nested, outer, inner] = [open(), open(), open()];
+    const poolOf = (holdfast: Holdfast) => holdfast.semaphore('pool', { limit: 1 });
+    const calls = [
+      poolOf(nested).use(() => sleep(400).then(() => nested.lock('job').use(() => sleep(300)))),
+      sleep(150).then(() => outer.all(['job', poolOf(outer)]).use(() => sleep(20))),
+      sleep(600).then(() =>
+        inner
+          .lock('job')
+          .use(() => sleep(50).then(() => inner.all(['log', poolOf(inner)]).use(() => sleep(20)))),
+      ),
+    ];
+    const startedAt = performance.now();
+    expect(await Promise.all(calls.map(outcomeOf))).toEqual(Array(3).fill('acquired'));
+    expect(performance.now() - startedAt).toBeLessThan(2_000);
+  }));
