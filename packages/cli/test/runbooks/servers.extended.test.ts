@@ -30,7 +30,7 @@ describe('one server', OPTIONS, () => {
     expect(Number(await run('count holders', variables))).toBeGreaterThanOrEqual(8);
     await application.stop();
     expect(await run('count holders', variables)).toBe('0');
-    expect(await shell('holdfast ls --prefix lock', variables)).toContain('pool');
+    expect(await shell('holdfast ls --all --prefix lock', variables)).toContain('pool');
     await server.restart();
     await application.deploy(connect);
     expect(await application.faultsAfterOneTtl()).toEqual([]);

@@ -66,11 +66,19 @@ function meet(holder: string, who: number, memory: Memory): Me {
   };
 }
 
+/** Makes an offer last an hour, like everything else here, so that no reply depends on the test's speed. */
+const withLongOffers = (body: string) => body.replace(/isSlow and \d+ or \d+/, '3600000');
+
 const call =
   ({ body }: { readonly body: string }, keys: readonly string[], args: Args, upgrades = false): Make =>
   (choice, memory) => {
     const me = meet(`hf1-secret${choice.who}.client${choice.who}`, choice.who, memory);
-    return { holder: (upgrades ? me.upgrade() : me).holder, body, keys, args: args(me, choice) };
+    return {
+      holder: (upgrades ? me.upgrade() : me).holder,
+      body: withLongOffers(body),
+      keys,
+      args: args(me, choice),
+    };
   };
 
 const value = ({ holder, token }: Me, knows: boolean) =>
