@@ -6,6 +6,7 @@ import { Command, Option } from 'commander';
 import { recordUnhandled } from './bounded.ts';
 import { messageOf } from './libraries/contender.ts';
 import { installRedlockUniversal } from './libraries/install.ts';
+import { casesMatching, features } from './parts/features/features.ts';
 import { defaultParts, PART_IDS, parts } from './parts/index.ts';
 import { headlineOf } from './report/headline.ts';
 import { save, savePlot } from './report/save.ts';
@@ -20,6 +21,7 @@ interface Options {
   readonly asVersion?: string;
   readonly list?: true;
   readonly only: readonly string[];
+  readonly case: readonly string[];
 }
 
 const CODES = `
@@ -35,6 +37,14 @@ const program = new Command('bench')
       .argParser(collect)
       .default([] as string[], 'the parts of the headline table'),
   )
+  .addOption(
+    new Option(
+      '--case <text>',
+      'run only the cases of the part "features" whose name contains this (repeatable)',
+    )
+      .argParser(collect)
+      .default([] as string[], 'all'),
+  )
   .option('--all', 'also run the other parts')
   .option('--quick', 'run a smoke test; its figures are not meaningful')
   .option('--json', 'print the results as JSON')
@@ -49,6 +59,12 @@ const options = program.parse().opts<Options>();
 const unknown = options.only.find((id) => !PART_IDS.includes(id));
 if (unknown !== undefined) program.error(`--only: expected one of ${PART_IDS.join(', ')}, got ${unknown}`);
 if (options.save && options.quick) program.error('--save cannot be used with --quick');
+if (options.save && options.case.length > 0) program.error('--save cannot be used with --case');
+const unmatched = options.case.find((text) => casesMatching([text]).length === 0);
+if (unmatched !== undefined) {
+  const names = casesMatching([]).map(({ name }) => `\n  ${name}`);
+  program.error(`--case: no name contains "${unmatched}". The cases are:${names.join('')}`);
+}
 
 if (options.list) {
   for (const { id, what } of parts) console.log(`${id.padEnd(14)} ${what}`);
@@ -69,16 +85,18 @@ function fail(error: unknown): never {
 }
 
 recordUnhandled();
-const named = parts.filter(({ id }) => options.all || options.only.includes(id));
+const only = options.case.length > 0 ? [...options.only, features.id] : options.only;
+const named = parts.filter(({ id }) => options.all || only.includes(id));
 const chosen = named.length > 0 ? named : defaultParts;
 const progress = (text: string) => void process.stderr.write(`${sinceStart()} ${text} …\n`);
 if (Number.parseInt(process.versions.node, 10) < 24)
   console.error('The published figures are for Node 24. Earlier versions make use() slower.');
-if (chosen.some((part) => !defaultParts.includes(part)))
+if (chosen.some((part) => part !== features && !defaultParts.includes(part)))
   await installRedlockUniversal().catch((error: unknown) =>
     progress(`redlock-universal could not be installed: ${messageOf(error)}`),
   );
-const result = await runParts(chosen, { quick: options.quick === true, progress }, (part) => {
+const settings = { quick: options.quick === true, progress, cases: options.case };
+const result = await runParts(chosen, settings, (part) => {
   if (options.save) save({ ...part, version: options.asVersion }, PART_IDS);
 }).catch(fail);
 const { noisy } = headlineOf(result.parts.flatMap(({ tables }) => tables));

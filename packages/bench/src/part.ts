@@ -15,6 +15,8 @@ export interface Settings {
   readonly quick: boolean;
   /** Reports the next step on stderr. */
   readonly progress: (text: string) => void;
+  /** For `features`: only the cases whose name contains one of these texts. */
+  readonly cases?: readonly string[];
 }
 
 export interface Table {
@@ -46,6 +48,8 @@ export interface Row {
   readonly role: 'holdfast' | 'floor' | 'rival';
   /** Its retry or queue settings differ from the defaults. */
   readonly tuned?: true;
+  /** What the row is compared with, if that is not another row. */
+  readonly peer?: string;
   /** By column id. `null` or absent if not measured. */
   readonly figures: Readonly<Record<string, number | null>>;
   /** The calls that finished in each second of the run, for a plot. */

@@ -14,11 +14,15 @@ export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposa
   /** Resolves when all workers accept jobs. */
   readonly ready: Promise<unknown>;
 
-  /** @param script relative to `dist`, since workers run the built code even in tests */
-  constructor(script: string, assignments: readonly Assignment[]) {
+  /**
+   * @param script relative to `dist`, since workers run the built code even in tests
+   * @param v8Flags in addition to those of every worker
+   */
+  constructor(script: string, assignments: readonly Assignment[], v8Flags: readonly string[] = []) {
+    const execArgv = [...V8_FLAGS, ...v8Flags];
     const url = new URL(`../dist/${script}`, import.meta.url);
     this.workers = assignments.map((one) =>
-      startWorker(url, { execArgv: V8_FLAGS, env: { NODE_OPTIONS, ASSIGNMENT: JSON.stringify(one) } }),
+      startWorker(url, { execArgv, env: { NODE_OPTIONS, ASSIGNMENT: JSON.stringify(one) } }),
     );
     this.ready = Promise.all(this.workers.map((worker) => worker.waitFor(() => true, TIMEOUT_MS)));
     this.ready.catch(() => {});

@@ -10,8 +10,8 @@ import { median, trimmedMean } from './stats.ts';
 
 const ROUND_TIMEOUT_MS = 300_000;
 
-export interface Runner<T> {
-  readonly contender: Contender;
+export interface Runner<T, C = Contender> {
+  readonly contender: C;
   readonly measured: T[];
   /** Why it was dropped. */
   failed?: string;
@@ -28,14 +28,14 @@ type WarmUpWith = (step: () => Promise<number>) => void;
  * @param open returns the function that runs one round
  * @param warmUpRounds extra rounds at the start, whose results are discarded
  */
-export async function inRounds<T>(
-  contenders: readonly Contender[],
+export async function inRounds<T, C = Contender>(
+  contenders: readonly C[],
   rounds: number,
-  open: (contender: Contender, own: Own, warmUpWith: WarmUpWith) => Promise<() => Promise<T>>,
+  open: (contender: C, own: Own, warmUpWith: WarmUpWith) => Promise<() => Promise<T>>,
   warmUpRounds = 1,
-): Promise<Runner<T>[]> {
-  const runners = contenders.map((contender) => ({ contender, measured: [] as T[] }) as Runner<T>);
-  const steps = new Map<Runner<T>, () => Promise<T>>();
+): Promise<Runner<T, C>[]> {
+  const runners = contenders.map((contender) => ({ contender, measured: [] as T[] }) as Runner<T, C>);
+  const steps = new Map<Runner<T, C>, () => Promise<T>>();
   const resources: AsyncDisposable[] = [];
   const own: Own = (resource) => {
     resources.push(resource);
@@ -49,7 +49,7 @@ export async function inRounds<T>(
     await unlessFailed(runner, async () => steps.set(runner, await open(runner.contender, own, warmUpWith)));
   }
   await warmUntilFlat(...warmUps);
-  const runRound = (runner: Runner<T>) => unlessFailed(runner, async () => steps.get(runner)?.());
+  const runRound = (runner: Runner<T, C>) => unlessFailed(runner, async () => steps.get(runner)?.());
   for (let i = 0; i < warmUpRounds; i++) for (const runner of runners) await runRound(runner);
   for (let i = 0; i < rounds; i++)
     for (const runner of i % 2 === 0 ? runners : runners.toReversed()) {
@@ -79,7 +79,10 @@ export async function warmUntilFlat(...steps: (() => Promise<number>)[]): Promis
 const isFlat = (rates: readonly number[]): boolean =>
   rates.length >= 10 && median(rates.slice(-5)) <= 1.03 * median(rates.slice(-10, -5));
 
-async function unlessFailed<T>(runner: Runner<unknown>, step: () => Promise<T>): Promise<T | undefined> {
+async function unlessFailed<T>(
+  runner: Runner<unknown, unknown>,
+  step: () => Promise<T>,
+): Promise<T | undefined> {
   if (runner.failed !== undefined) return undefined;
   try {
     return await within(ROUND_TIMEOUT_MS, step());

@@ -45,7 +45,7 @@ export async function runParts(
   const ran: PartResult[] = [];
   for (const part of parts) {
     progress(part.what);
-    const own = await runPart(part, { quick, progress: (text) => progress(`  ${part.id}: ${text}`) });
+    const own = await runPart(part, { ...settings, progress: (text) => progress(`  ${part.id}: ${text}`) });
     if (own.failed !== undefined) progress(`  ${part.id} FAILED: ${own.failed}`);
     ran.push(own);
     ended({ ...run, parts: [own] });

@@ -7,9 +7,17 @@ export interface ServerUsage {
   readonly bytes: number;
 }
 
-/** Totals of all these servers since they started. */
-export async function serverUsage(servers: readonly RedisProcess[]): Promise<ServerUsage> {
-  const infos = await Promise.all(servers.map(async (server) => String(await server.command('INFO'))));
+/**
+ * Totals of all these servers since they started.
+ * @param section `cpu` leaves out the bytes, and costs the server less
+ */
+export async function serverUsage(
+  servers: readonly RedisProcess[],
+  section: 'default' | 'cpu' = 'default',
+): Promise<ServerUsage> {
+  const infos = await Promise.all(
+    servers.map(async (server) => String(await server.command('INFO', section))),
+  );
   const sum = (...names: string[]) =>
     infos.reduce((all, info) => all + names.reduce((of, name) => of + field(info, name), 0), 0);
   return {

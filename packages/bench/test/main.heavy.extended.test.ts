@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { downloadEnv } from '../../testkit/src/index.ts';
+import { CASES } from '../src/parts/features/cases/index.ts';
 import { PART_IDS } from '../src/parts/index.ts';
 import type { Result } from '../src/run.ts';
 
@@ -14,7 +15,7 @@ const bench = (...args: string[]) =>
   run(process.execPath, [MAIN, ...args], { env: downloadEnv(), maxBuffer: 1e8 });
 
 test('a quick run covers every part, library and target', {
-  timeout: 600_000,
+  timeout: 900_000,
   tags: ['nightly'],
 }, async () => {
   const { stdout, stderr } = await bench('--all', '--quick', '--json');
@@ -48,6 +49,7 @@ test('a quick run covers every part, library and target', {
     'script',
   ])
     expect(measured).toContain(id);
+  expect(CASES.filter(({ name }) => !measured.has(name))).toEqual([]);
   expect(tables.flatMap(({ aims }) => aims)).toHaveLength(18);
   expect(stderr).toContain('market: round 1 of 3 …');
 });
@@ -68,6 +70,24 @@ test('--list prints the parts, and --only selects one or rejects an unknown name
   });
 });
 
-test('rejects --save with --quick', async () => {
-  await expect(bench('--save', '--quick')).rejects.toMatchObject({ code: 2 });
+test('--case runs only the matching features, or lists them all', { timeout: 120_000 }, async () => {
+  const { stdout, stderr } = await bench('--quick', '--json', '--case', 'GUARD', '--case', 'connections');
+  const rows = (JSON.parse(stdout) as Result).parts
+    .flatMap(({ tables }) => tables)
+    .flatMap(({ rows }) => rows);
+  expect(rows.map(({ id }) => id)).toEqual(['guard(), 2 writes', 'Fastify, 50 connections, 1 ms of work']);
+  for (const { figures, word } of rows) {
+    expect(word).toBeUndefined();
+    expect(figures.clientRatio).toBeCloseTo(Number(figures.clientUs) / Number(figures.peerClientUs));
+    expect(figures.serverUs).toBeGreaterThan(0);
+  }
+  expect(stderr).toContain('features: 2 of 2, Fastify');
+  await expect(bench('--case', 'lunch')).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('holdfast run'),
+  });
+});
+
+test.each(['--quick', '--case=lock'])('rejects --save with %s', async (option) => {
+  await expect(bench('--save', option)).rejects.toMatchObject({ code: 2 });
 });

@@ -167,6 +167,27 @@ test("the frozen node's table names its own version, and leaves that of the othe
   expect(block).not.toContain('1.11.0');
 });
 
+test("the features' table names each peer, and leaves the peer's own figures to the full report", () => {
+  const features: Table = {
+    ...table,
+    columns: [
+      { id: 'peerUs', label: 'peer, µs', digits: 0 },
+      { id: 'ratio', label: '/ peer', digits: 2, better: 'less' },
+    ],
+    rows: [{ ...rowOf(who('lock', 'holdfast'), { peerUs: 40, ratio: 1.5 }), peer: 'a Mutex' }],
+  };
+  const run = {
+    ...result,
+    parts: [{ id: 'features', what: '', tookMs: 1, tables: [features], unhandled: [] }],
+  };
+  const block = fillPage('<!-- generated: features --><!-- end -->', [run]);
+  expect(block).toContain(
+    '|case|peer|/ peer|\n|---|---|--:|\n|the lock|a Mutex|1.50|\n\nMeasured 2026-12-02',
+  );
+  expect(fullReport([run])).toContain('|the lock|a Mutex|40|1.50|');
+  expect(textOf(run)).toMatch(/the lock.*a Mutex.*40.*1\.50/);
+});
+
 test('the terminal output shows remarks, targets and failures', () => {
   const text = textOf(result);
   for (const part of ['the quick: gave up 3 times', '1.09 ×, target ≤ 1 ×', 'MISSED', 'two FAILED'])

@@ -6,13 +6,11 @@ import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import type { Client } from '../clients.ts';
-import type { Contender, Lock, Semaphore } from './contender.ts';
+import type { Contender, Lock } from './contender.ts';
 
 const sha1 = (body: string) => createHash('sha1').update(body).digest('hex');
-const RELEASE = `if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end`;
-const ADD = `return redis.call('zadd',KEYS[1],ARGV[1],ARGV[2])`;
-const REMOVE = `return redis.call('zrem',KEYS[1],ARGV[1])`;
-const [RELEASE_SHA, ADD_SHA, REMOVE_SHA] = [RELEASE, ADD, REMOVE].map(sha1) as [string, string, string];
+export const RELEASE = `if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end`;
+const RELEASE_SHA = sha1(RELEASE);
 const POLL_MS = 1;
 
 const TOKEN_BYTES = 16;
@@ -79,18 +77,6 @@ async function quorum(nodes: readonly Redis[], ttlMs: number): Promise<Lock> {
   };
 }
 
-async function semaphore(client: Client, ttlMs: number): Promise<Semaphore> {
-  const bare = bareOf(client);
-  for (const script of [ADD, REMOVE]) await bare.load(script);
-  const acquire = async (name: string) => {
-    const token = newToken();
-    await bare.run(ADD_SHA, name, [String(Date.now() + ttlMs), token]);
-    return () => bare.run(REMOVE_SHA, name, [token]);
-  };
-  return { acquire, tryAcquire: acquire };
-}
-
-/** `semaphore`: two scripts with one ZADD and one ZREM, and no limit. */
 export const baseline: Contender = {
   id: 'floor',
   label: 'bare commands',
@@ -99,7 +85,6 @@ export const baseline: Contender = {
   commands: { set: 1, evalsha: 1 },
   lock: (client, { ttlMs }) => lock(client, ttlMs, false),
   quorum: (nodes) => quorum(nodes, 10_000),
-  semaphore: (client, { ttlMs }) => semaphore(client, ttlMs),
 };
 
 /** A typical hand-written lock: waiters poll, in no order. */

@@ -2,7 +2,6 @@
 
 import { baseline, polling } from './baseline.ts';
 import { type Contender, controlOf } from './contender.ts';
-import { dropIns } from './drop-ins.ts';
 import { holdfast, holdfastOnOneServer, holdfastTurns, holdfastWithoutContext } from './holdfast.ts';
 import { nodeRedisson } from './node-redisson.ts';
 import { redisSemaphore, redisSemaphoreBest } from './redis-semaphore.ts';
@@ -33,9 +32,7 @@ export const contenders: readonly Contender[] = [
 ];
 
 export const contenderOf = (id: string): Contender => {
-  const found = [...contenders, holdfastWithoutContext, holdfastOnOneServer, ...dropIns].find(
-    (one) => one.id === id,
-  );
+  const found = [...contenders, holdfastWithoutContext, holdfastOnOneServer].find((one) => one.id === id);
   if (found === undefined) throw new Error(`unknown contender ${id}`);
   return found;
 };

@@ -9,7 +9,7 @@ interface Retries {
 }
 
 /**
- * Retries for about Holdfast's default `waitMs`. On three servers, 10 ms was the best of 2, 5, 10, 20 and 50.
+ * Retries for about 10 s, like redis-semaphore. On three servers, 10 ms was the best of 2, 5, 10, 20 and 50.
  */
 const FAST_RETRIES: Retries = { retryDelay: 10, retryAttempts: 1_000 };
 

@@ -6,7 +6,7 @@ import { type Contender, type Lock, TTL_MS } from './contender.ts';
 import { adaptRedlock, singleAttempts } from './redlock-adapter.ts';
 
 /**
- * Retries for about Holdfast's default `waitMs`. On a saturated lock, shorter delays were no better and
+ * Retries for about 10 s, as redis-semaphore does. On a saturated lock, shorter delays were no better and
  * longer ones worse.
  */
 export const SHORT_RETRIES: Partial<Settings> = { retryCount: 1_000, retryDelay: 10, retryJitter: 10 };

@@ -15,6 +15,7 @@ declare module 'redlock' {
   export default class Redlock {
     constructor(clients: Iterable<Redis>, settings?: Partial<Settings>);
     acquire(resources: string[], durationMs: number, settings?: Partial<Settings>): Promise<Lock>;
+    using<T>(resources: string[], durationMs: number, routine: () => Promise<T>): Promise<T>;
   }
 }
 

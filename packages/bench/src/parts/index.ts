@@ -1,6 +1,6 @@
 import type { Part } from '../part.ts';
 import { busySemaphore } from './busy-semaphore/busy-semaphore.ts';
-import { dropIns } from './drop-ins.ts';
+import { features } from './features/features.ts';
 import { freeze } from './freeze/freeze.ts';
 import { frozenNode } from './freeze/frozen-node.ts';
 import { restart } from './freeze/restart.ts';
@@ -9,27 +9,20 @@ import { market } from './market/market.ts';
 import { memory } from './memory.ts';
 import { flood, overload } from './overload/overload.ts';
 import { quorum } from './quorum.ts';
-import { quorumCpu } from './quorum-cpu.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
 import { singleFlight } from './single-flight.ts';
 import { threeNodes } from './three-nodes.ts';
 import { tightLoop } from './tight-loop.ts';
-import { freeSemaphore, otherClients, uncontended } from './uncontended.ts';
+import { otherClients, uncontended } from './uncontended.ts';
 import { weight } from './weight.ts';
 
 /** These give the headline table. */
-export const defaultParts: readonly Part[] = [
-  uncontended,
-  overload,
-  freeSemaphore,
-  busySemaphore,
-  market,
-  weight,
-];
+export const defaultParts: readonly Part[] = [uncontended, overload, busySemaphore, market, weight];
 
 export const parts: readonly Part[] = [
   ...defaultParts,
+  features,
   freeze,
   restart,
   frozenNode,
@@ -43,8 +36,6 @@ export const parts: readonly Part[] = [
   semaphore,
   quorum,
   threeNodes,
-  quorumCpu,
-  dropIns,
 ];
 
 export const PART_IDS: readonly string[] = parts.map(({ id }) => id);

@@ -132,7 +132,7 @@ const tableOf = (ttlMs: number, rows: Row[]): Table => ({
   rows,
   aims: [],
   notes: [
-    'Counted from the kill, from the release call, and from when the server is back (without persistence). A renewing holder dies with between two thirds and all of its ttl left, so differences in that column are chance. A library that gives up is called again.',
+    'Counted from the kill, from the release call, and from when the server is back (without persistence). A renewing holder dies with between two thirds and all of its ttl left, so differences of that size are chance. Holdfast then adds its cooldown, which is half of the ttl. A library that gives up is called again.',
   ],
 });
 

@@ -56,7 +56,7 @@ async function failFast(semaphore: Semaphore, name: string, runMs: number): Prom
 
 async function failFastTable(server: RedisProcess, rounds: number, runMs: number): Promise<Table> {
   const clients: Client[] = [];
-  const chosen = withDefaults.filter(hasSemaphore).filter(({ role }) => role !== 'floor');
+  const chosen = withDefaults.filter(hasSemaphore);
   const runners = await inRounds(chosen, rounds, async (contender) => {
     const client = await connect('ioredis6', server.port);
     clients.push(client);

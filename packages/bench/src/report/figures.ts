@@ -7,6 +7,9 @@ export function figureText(row: Row, { id, digits }: Column): string {
   return value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
+/** Whether each row names what it is compared with, which takes a column. */
+export const hasPeers = (rows: readonly Row[]): boolean => rows.some(({ peer }) => peer !== undefined);
+
 /** Three significant digits; more would be noise. */
 export function numberText(value: number | null): string {
   if (value === null) return '–';

@@ -19,8 +19,6 @@ const LINES: readonly Line[] = [
   ['busy lock: 99th percentile of the wait, ms', 'busy', 'p99'],
   ['threefold overload: finished calls/s', 'spike', 'perSecond'],
   ['threefold overload, work with a deadline: finished calls/s', 'spike-deadline', 'perSecond'],
-  ['free semaphore: acquire and release on a local Redis, µs', 'free-semaphore', 'pairUs'],
-  ['free semaphore: server time, µs', 'free-semaphore', 'serverUs'],
   ['semaphore, limit 5, 70 % load: mean wait, ms', 'busy-semaphore-5', 'mean'],
   ['semaphore, limit 5, 70 % load: 99th percentile, ms', 'busy-semaphore-5', 'p99'],
   ['semaphore, limit 100, 95 % load: mean wait, ms', 'busy-semaphore-100', 'mean'],

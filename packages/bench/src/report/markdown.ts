@@ -1,7 +1,7 @@
 /** Results as Markdown tables. */
 import type { Column, Row, Table } from '../part.ts';
 import type { Result } from '../run.ts';
-import { figureText } from './figures.ts';
+import { figureText, hasPeers } from './figures.ts';
 
 /** The first `labels` columns are aligned left, the others right. */
 export function markdownTable(
@@ -21,9 +21,12 @@ export const remarksOf = (rows: readonly Row[]): string =>
   rows.flatMap(({ label, word }) => (word ? [`- ${label}: ${word}`] : [])).join('\n');
 
 export function figureTable(rows: readonly Row[], columns: readonly Column[]): string {
+  const labels = hasPeers(rows) ? ['case', 'peer'] : ['library'];
+  const labelsOf = (row: Row): string[] => (row.peer ? [row.label, row.peer] : [labelOf(row)]);
   return markdownTable(
-    ['library', ...columns.map(({ label }) => label)],
-    rows.map((row) => [labelOf(row), ...columns.map((column) => figureText(row, column))]),
+    [...labels, ...columns.map(({ label }) => label)],
+    rows.map((row) => [...labelsOf(row), ...columns.map((column) => figureText(row, column))]),
+    labels.length,
   );
 }
 

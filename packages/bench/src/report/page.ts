@@ -6,14 +6,14 @@ import type { Column, Row, Table } from '../part.ts';
 import type { Result } from '../run.ts';
 import { freezeBlock, restartBlock } from './freeze.ts';
 import { headlineOf } from './headline.ts';
-import { atCommit, labelOf, markdownTable, remarksOf } from './markdown.ts';
+import { atCommit, figureTable, labelOf, markdownTable, remarksOf } from './markdown.ts';
 import { isNoisy, legendOf, markedText } from './noise.ts';
 
 const tablesOf = (results: readonly Result[]): Table[] =>
   results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables));
 
 /** The blocks of these parts name their own setup. */
-const STANDALONE = ['frozen-node', 'quorum-cpu'];
+const STANDALONE = ['frozen-node', 'features'];
 const has = ({ parts }: Result, ...ids: string[]): boolean => parts.some(({ id }) => ids.includes(id));
 
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
@@ -21,7 +21,7 @@ const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> =
   freeze: (results) => freezeBlock(tablesOf(results)),
   restart: (results) => restartBlock(tablesOf(results)),
   'frozen-node': (results) => standalone(results.filter((result) => has(result, 'frozen-node'))),
-  'quorum-cpu': (results) => standalone(results.filter((result) => has(result, 'quorum-cpu'))),
+  features: (results) => features(results.filter((result) => has(result, 'features'))),
   quorum,
   machine: (results) => machine(results.filter((result) => !has(result, ...STANDALONE))),
 };
@@ -60,6 +60,16 @@ function standalone(results: readonly Result[]): string {
   return [figures, remarksOf(rows), legendOf(cells), machine(results)].filter(Boolean).join('\n\n');
 }
 
+/** Leaves the peers' own times to the full report. Empty if the part has not been saved. */
+function features(results: readonly Result[]): string {
+  const [table] = tablesOf(results);
+  if (table === undefined) return '';
+  const columns = table.columns.filter(({ better }) => better !== undefined);
+  return [figureTable(table.rows, columns), remarksOf(table.rows), machine(results)]
+    .filter(Boolean)
+    .join('\n\n');
+}
+
 /** The workloads over three nodes in one table. Empty if they have not been saved. */
 function quorum(results: readonly Result[]): string {
   const tables = results.flatMap(({ parts }) => parts).find(({ id }) => id === 'three-nodes')?.tables ?? [];
@@ -78,7 +88,6 @@ const MAX_BUSY = 0.25;
 const TOPICS: Readonly<Record<string, string>> = {
   uncontended: 'the free lock',
   overload: 'the busy lock, the overload',
-  'free-semaphore': 'the free semaphore',
   'busy-semaphore': 'the busy semaphores',
   freeze: 'the freeze',
   restart: 'the restart',

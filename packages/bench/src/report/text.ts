@@ -3,7 +3,7 @@ import { styleText } from 'node:util';
 import Table from 'cli-table3';
 import { isMet, type Table as Measured, type Target } from '../part.ts';
 import type { PartResult, Result } from '../run.ts';
-import { figureText, targetCells, verdictOf } from './figures.ts';
+import { figureText, hasPeers, targetCells, verdictOf } from './figures.ts';
 import { headlineOf } from './headline.ts';
 import { legendOf } from './noise.ts';
 
@@ -27,20 +27,26 @@ function partText({ id, tables, failed, unhandled }: PartResult): string {
   return [...tables.map(tableText), ...broken, ...lost].join('\n\n');
 }
 
-function gridText(head: readonly string[], rows: readonly (readonly string[])[]): string {
+function gridText(head: readonly string[], rows: readonly (readonly string[])[], labels = 1): string {
   const table = new Table({
     head: [...head],
     style: { head: [], border: [], compact: true },
-    colAligns: head.map((_, i) => (i === 0 ? 'left' : 'right')),
+    colAligns: head.map((_, i) => (i < labels ? 'left' : 'right')),
   });
   for (const row of rows) table.push([...row]);
   return table.toString();
 }
 
 function tableText({ title, columns, rows }: Measured): string {
+  const labels = hasPeers(rows) ? ['', 'peer'] : [''];
   const grid = gridText(
-    ['', ...columns.map(({ label }) => label)],
-    rows.map((row) => [row.label, ...columns.map((column) => figureText(row, column))]),
+    [...labels, ...columns.map(({ label }) => label)],
+    rows.map((row) => [
+      row.label,
+      ...(row.peer ? [row.peer] : []),
+      ...columns.map((column) => figureText(row, column)),
+    ]),
+    labels.length,
   );
   const remarks = rows.flatMap(({ label, word }) => (word ? [`  ${label}: ${word}`] : []));
   return [title, grid, ...remarks].join('\n');

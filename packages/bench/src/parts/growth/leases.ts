@@ -50,7 +50,7 @@ export async function leasesTable({ quick, progress }: Settings): Promise<Table>
   const sizes = quick ? [10, 1_000] : [10, 100, 1_000, 10_000, 100_000];
   await using server = await startServer();
   const all: Holding[] = [];
-  for (const contender of withDefaults.filter(({ semaphore, role }) => semaphore && role !== 'floor')) {
+  for (const contender of withDefaults.filter(({ semaphore }) => semaphore)) {
     const holding = await open(server, contender);
     for (const size of sizes) {
       progress(`${contender.label}, ${size} leases`);

@@ -1,0 +1,124 @@
+/** The command line, the reviewer and the dashboard. */
+import { execFile } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { sum } from '../../../stats.ts';
+import type { Case, Setup, Side, Size } from '../case.ts';
+import { scanLocks } from '../scan.ts';
+import { holdfastOn, ioredis, LONG_MS, newName, PREFIX, times } from '../sides.ts';
+
+const pathOf = (url: string): string => fileURLToPath(new URL(url, import.meta.url));
+const CLI = pathOf('../../../../../cli/bin/holdfast.js');
+const NODE = process.execPath;
+const startsOf = (rounds: number): Size => ({ calls: 1, warmUpRounds: 1, rounds });
+
+/** A call runs a program. Node cannot read the CPU time of a child, but the shell's `times` can. */
+const program =
+  (commandOf: (setup: Setup) => string[]): Side =>
+  async (setup) => ({
+    async run() {
+      const args = ['-ec', '"$@" >/dev/null; times', 'bash', ...commandOf(setup)];
+      const { stdout } = await promisify(execFile)('bash', args, {
+        env: { ...process.env, NODE_OPTIONS: '' },
+      });
+      const [, ofChildren = ''] = stdout.split('\n');
+      const seconds = [...ofChildren.matchAll(/(\d+)m(\d+)\D(\d+)s/g)].map(
+        ([, minutes, whole, fraction]) => 60 * Number(minutes) + Number(`${whole}.${fraction}`),
+      );
+      return { clientUs: 1e6 * sum(seconds) };
+    },
+  });
+
+const serverOptions = ({ port }: Setup): string[] => [
+  '--url',
+  `redis://127.0.0.1:${port}`,
+  '--prefix',
+  PREFIX,
+];
+
+const seedOf =
+  (locks: number, otherKeys: number) =>
+  async (setup: Setup): Promise<void> => {
+    const redis = await ioredis(setup);
+    const holdfast = await holdfastOn(redis);
+    await redis.eval("for i = 1, ARGV[1] do redis.call('set', 'session:' .. i, 'x') end", 0, otherKeys);
+    await Promise.all(times(locks, () => holdfast.lock(newName()).acquire({ ttlMs: LONG_MS, renew: false })));
+  };
+
+const ls = (what: string, locks: number, otherKeys: number): Case => ({
+  name: `holdfast ls, ${what}`,
+  peer: 'a script with SCAN, GET, PTTL',
+  size: startsOf(3),
+  seed: seedOf(locks, otherKeys),
+  ours: program((setup) => [NODE, CLI, 'ls', ...serverOptions(setup)]),
+  theirs: program(({ port }) => [NODE, pathOf('../scan-worker.js'), String(port)]),
+});
+
+const treeOf = ({ directory }: Setup): string => join(directory, 'tree');
+
+/** The code is that of pinned dependencies, so it is the same in every run. */
+const review = (what: string, packages: readonly string[], size: Size): Case => ({
+  name: `holdfast review, ${what}`,
+  peer: "Node's start",
+  topology: 'none',
+  size,
+  async seed(setup) {
+    for (const name of packages)
+      cpSync(dirname(pathOf(import.meta.resolve(name))), join(treeOf(setup), name), { recursive: true });
+  },
+  ours: program((setup) => [NODE, CLI, 'review', treeOf(setup)]),
+  theirs: program(() => [NODE, '-e', '']),
+});
+
+/** Reads the dashboard's events until it has listed every lock. */
+async function readList({ body, status }: Response): Promise<void> {
+  let text = '';
+  for await (const chunk of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += chunk;
+    if (text.includes('"complete":true')) return;
+  }
+  throw new Error(`the dashboard replied ${status}: ${text.slice(0, 200)}`);
+}
+
+const dashboardList = (locks: number, size: Size): Case => ({
+  name: `dashboard, first list of ${locks.toLocaleString('en-US')} locks`,
+  peer: 'SCAN, GET, PTTL',
+  size,
+  seed: seedOf(locks, 0),
+  async ours(setup) {
+    const { dashboard } = await import('holdfast/ui');
+    const redis = await ioredis(setup);
+    return async () => {
+      const ui = dashboard(redis, { prefix: PREFIX, tokenFor: 'changes' });
+      await readList(await ui.fetch(new Request('http://localhost/events')));
+      await ui.close();
+    };
+  },
+  async theirs(setup) {
+    const redis = await ioredis(setup);
+    return () => scanLocks(redis);
+  },
+});
+
+export const TOOLS: readonly Case[] = [
+  {
+    name: 'holdfast run',
+    peer: "Node's start",
+    topology: 'none',
+    size: startsOf(8),
+    ours: program((setup) => [NODE, CLI, 'run', 'job', ...serverOptions(setup), '--', 'true']),
+    theirs: program(() => [NODE, '-e', '']),
+  },
+  ls('100 locks among 100,000 keys', 100, 100_000),
+  ls('5,000 locks', 5_000, 0),
+  review('small tree', ['redis-semaphore'], startsOf(3)),
+  review('large tree', ['ioredis', '@nestjs/core'], {
+    calls: 1,
+    warmUpRounds: 0,
+    rounds: 2,
+  }),
+  dashboardList(100, { calls: 10, warmUpRounds: 5, rounds: 10 }),
+  dashboardList(5_000, { calls: 1, warmUpRounds: 2, rounds: 5 }),
+];
