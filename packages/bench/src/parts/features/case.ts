@@ -59,3 +59,6 @@ export interface Spent {
 
 /** The usual number of rounds, with fewer calls in each. */
 export const roundsOf = (calls: number): Size => ({ calls, warmUpRounds: 20, rounds: 20 });
+
+/** For many callers of one lock. Rounds are long, since a polling library sleeps between its attempts. */
+export const ONE_NAME: Size = { calls: 500, warmUpRounds: 8, rounds: 6 };

@@ -12,15 +12,16 @@ export interface Assignment extends Setup {
 
 export type Job = { readonly step: 'before' | 'after' } | { readonly step: 'run'; readonly calls: number };
 
+/** Every caller makes the same number of calls, so that an unfair lock has to serve them all. */
 function loopOf(call: Call, callers: number): Workload {
   return {
     async run(calls) {
-      let left = calls;
+      const each = Math.ceil(calls / callers);
       const caller = async (): Promise<void> => {
-        while (left-- > 0) await call();
+        for (let i = 0; i < each; i++) await call();
       };
       await Promise.all(times(callers, caller));
-      return {};
+      return { calls: each * callers };
     },
   };
 }

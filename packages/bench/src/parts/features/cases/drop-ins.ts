@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { TTL_MS } from '../../../libraries/contender.ts';
-import { type Call, type Case, roundsOf, type Side } from '../case.ts';
+import { type Call, type Case, ONE_NAME, type Side } from '../case.ts';
 import { type Hold, ioredis, LIMIT, newName, noWork, sameName, under } from '../sides.ts';
 
 interface Imports<Library> {
@@ -68,7 +68,7 @@ export const DROP_INS: readonly Case[] = [
           under(new Mutex(redis, sameName()), nextTurn),
     ),
     callers: 20,
-    size: roundsOf(200),
+    size: ONE_NAME,
   },
   dropIn(
     'Semaphore',

@@ -18,7 +18,7 @@ const OPTIONS = { waitMs: 2_000, maxWaiters: 4, maxHoldMs: 20_000 };
 const KOA_VERSION = '3.3.0';
 const PATH = '/orders/:id';
 const ONE_CONNECTION: Size = { calls: 250, warmUpRounds: 20, rounds: 12 };
-const MANY_CONNECTIONS: Size = { calls: 1_000, warmUpRounds: 10, rounds: 10 };
+const MANY_CONNECTIONS: Size = { calls: 1_000, warmUpRounds: 8, rounds: 6 };
 
 /** Serves requests on one connection for each caller. */
 async function underLoad(server: Server, { callers }: Setup): Promise<Workload> {

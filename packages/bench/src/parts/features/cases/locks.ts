@@ -5,7 +5,7 @@ import type { Redis } from 'ioredis';
 import type { Mutex } from 'redis-semaphore';
 import { TTL_MS } from '../../../libraries/contender.ts';
 import { withSignal } from '../../../libraries/holdfast.ts';
-import { type Case, roundsOf } from '../case.ts';
+import { type Case, ONE_NAME, roundsOf } from '../case.ts';
 import {
   freeLock,
   freeMutex,
@@ -92,7 +92,7 @@ export const LOCKS: readonly Case[] = [
     name: 'lock, one name, 20 callers',
     peer: REDIS_SEMAPHORE,
     callers: 20,
-    size: roundsOf(200),
+    size: ONE_NAME,
     ours: withHoldfast((holdfast) => () => holdfast.lock(sameName()).use(() => nextTurn())),
     theirs: withRedisSemaphore(
       ({ Mutex }, redis) =>

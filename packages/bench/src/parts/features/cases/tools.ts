@@ -50,7 +50,7 @@ const seedOf =
 const ls = (what: string, locks: number, otherKeys: number): Case => ({
   name: `holdfast ls, ${what}`,
   peer: 'a script with SCAN, GET, PTTL',
-  size: startsOf(3),
+  size: startsOf(2),
   seed: seedOf(locks, otherKeys),
   ours: program((setup) => [NODE, CLI, 'ls', ...serverOptions(setup)]),
   theirs: program(({ port }) => [NODE, pathOf('../scan-worker.js'), String(port)]),
@@ -117,7 +117,7 @@ export const TOOLS: readonly Case[] = [
   review('large tree', ['ioredis', '@nestjs/core'], {
     calls: 1,
     warmUpRounds: 0,
-    rounds: 2,
+    rounds: 1,
   }),
   dashboardList(100, { calls: 10, warmUpRounds: 5, rounds: 10 }),
   dashboardList(5_000, { calls: 1, warmUpRounds: 2, rounds: 5 }),
