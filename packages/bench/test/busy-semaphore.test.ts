@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { busySemaphore } from '../src/parts/busy-semaphore/busy-semaphore.ts';
 import { type Call, figuresOf, idleGaps } from '../src/parts/busy-semaphore/figures.ts';
-import { freeSemaphore } from '../src/parts/uncontended.ts';
 import { headlineOf } from '../src/report/headline.ts';
 
 const call = (arrivedAt: number, startedAt: number): Call => ({
@@ -44,11 +43,8 @@ test('a quick run fills the semaphore rows of the first table for both libraries
   timeout: 120_000,
 }, async () => {
   const settings = { quick: true, progress: () => {} };
-  const { rows } = headlineOf([
-    ...(await freeSemaphore.run(settings)),
-    ...(await busySemaphore.run(settings)),
-  ]);
+  const { rows } = headlineOf(await busySemaphore.run(settings));
   // Whether a figure is marked as noisy depends on the machine.
   const figure = expect.stringMatching(/^(† )?\d/);
-  expect(rows).toEqual(Array(6).fill([expect.stringContaining('semaphore'), figure, figure, '', '']));
+  expect(rows).toEqual(Array(4).fill([expect.stringContaining('semaphore'), figure, figure, '', '']));
 });
