@@ -11,12 +11,13 @@ function filesIn(relative: string, pattern: RegExp): { file: string; text: strin
     .map((file) => ({ file, text: readFileSync(join(folder, file), 'utf8') }));
 }
 
-const blocks = filesIn('../../../docs/', /\.md$/).flatMap(({ text }) =>
+const pages = [...filesIn('../../../docs/', /\.md$/), ...filesIn('../', /^[\w-]+\.md$/)];
+const blocks = pages.flatMap(({ text }) =>
   [...text.matchAll(/^```(?:js|ts)\n(.*?)^```$/gms)].map(([, code = '']) => code),
 );
 
 // A page adds a few lines that call the recipe, so its imports may differ. docs.extended.test.ts checks those.
-it.for(filesIn('../src/', /\.[cm]?[jt]s$/))('$file appears verbatim in a page under docs/', ({ text }) => {
+it.for(filesIn('../src/', /\.[cm]?[jt]s$/))('$file appears verbatim in a page', ({ text }) => {
   const code = text.replace(/^(import [^;]*;\n+)*/, '');
   const signature = /^export .*/m.exec(code)?.[0] ?? code;
   const shown = blocks.filter((block) => block.includes(signature));

@@ -137,8 +137,8 @@ describe.concurrent('a lock around a PostgreSQL transaction', () => {
   });
 });
 
-it('the single statement of docs/recipes/postgres.md reads a write in flight, and refuses a later stale one', async () => {
-  const page = readFileSync(new URL('../../../docs/recipes/postgres.md', import.meta.url), 'utf8');
+it('the statement of fence-single-statements.md reads a write in flight, and refuses a later stale one', async () => {
+  const page = readFileSync(new URL('../fence-single-statements.md', import.meta.url), 'utf8');
   const [, statement = ''] = /^```sql\n(.*?)^```$/ms.exec(page) ?? [];
   const pool = poolForTest();
   for (const [table] of page.matchAll(/CREATE TABLE [^;`]+/g)) await pool.query(table);

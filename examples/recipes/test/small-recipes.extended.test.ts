@@ -51,7 +51,7 @@ it("a late job outlasts the instance's waitMs behind another holder", async () =
 });
 
 it("the guide's line releases a user's lock on a double click", async () => {
-  const guide = readFileSync(new URL('../../../docs/guides/pass-a-lock.md', import.meta.url), 'utf8');
+  const guide = readFileSync(new URL('../lock-for-a-user.md', import.meta.url), 'utf8');
   const release = new Function('report', `return ${/^await (report\.tryUse.*)/m.exec(guide)?.[1]}`);
   const locks = [instance().lock('report'), instance().lock('report')] as const;
   for (let n = 0; n < 20; n++) {
@@ -66,7 +66,7 @@ it("the guide's line releases a user's lock on a double click", async () => {
  * finished steps, and abandons the call after a new one. Every step that succeeds is delivered twice.
  */
 async function runWorkflow(runId: string, work: (text: string) => Promise<void>): Promise<void> {
-  const guide = readFileSync(new URL('../../../docs/guides/pass-a-lock.md', import.meta.url), 'utf8');
+  const guide = readFileSync(new URL('../lock-across-workflow-steps.md', import.meta.url), 'utf8');
   const [code] = /^async function fulfil.*?^}$/ms.exec(guide) ?? [];
   const handler = new Function('holdfast', 'console', `return ${code}`)(instance(), { log: work });
   const finished = new Map<string, Promise<unknown>>();

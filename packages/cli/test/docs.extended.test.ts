@@ -53,7 +53,7 @@ function shapeOf(json: string): unknown {
   return JSON.parse(json, (_, value) => (typeof value === 'object' ? value : typeof value));
 }
 
-test('the entry in docs/tools/inspect.md has the fields that ls --json prints', async () => {
+test('the entry in the man page has the fields that ls --json prints', async () => {
   await server.command('FLUSHALL');
   const redis = new Redis(server.url);
   const holdfast = new Holdfast(redis, { prefix: 'lock', ttlMs: 600_000, waitMs: Infinity });
@@ -72,7 +72,7 @@ test('the entry in docs/tools/inspect.md has the fields that ls --json prints', 
 
   const args = [PROGRAM, 'ls', '--prefix', 'lock', '--json', '--url', server.url];
   const { stdout } = await execute(process.execPath, args);
-  const page = readFileSync(join(ROOT, 'docs/tools/inspect.md'), 'utf8');
-  const [, entry = ''] = /^```json\n(.*?)^```$/ms.exec(page) ?? [];
-  expect(shapeOf(stdout)).toHaveProperty('locks', [shapeOf(entry)]);
+  const page = readFileSync(join(ROOT, 'packages/cli/man/holdfast.1'), 'utf8');
+  const [, entry = ''] = /^\.nf\n(\{.*?)^\.fi$/ms.exec(page) ?? [];
+  expect(shapeOf(stdout)).toHaveProperty('locks', [shapeOf(entry.replaceAll('\\-', '-'))]);
 });

@@ -43,8 +43,9 @@ test('contains only the required files and the bundled licences', () => {
   const kinds = {
     about: /^(LICENSE|[A-Z]+\.md|package\.json)$/,
     manual: /^docs\/.*\.(md|png|svg)$/,
+    examples: /^examples\/(recipes\/)?[\w-]+\.md$/,
     linkedFromManual:
-      /^(spec\/README\.md|packages\/(bench\/results\/README\.md|holdfast\/src\/lua\/.*\.lua))$/,
+      /^(spec\/README\.md|packages\/((bench\/results|lab|review)\/README\.md|holdfast\/src\/lua\/.*\.lua))$/,
     library: /^packages\/holdfast\/bundle\/[a-z0-9-]+\.c?js$/,
     types: /^packages\/holdfast\/bundle\/types\/.*\.d\.c?ts$/,
     program: /^packages\/cli\/(bin\/holdfast\.js|man\/holdfast\.1|bundle\/([\w-]+\.js|LICENSES\.txt))$/,
@@ -129,7 +130,7 @@ describe('the reviewer', { timeout: 60_000 }, () => {
   });
 
   test("writes SARIF and fails the build, with the commands of its page's workflow", () => {
-    const page = read('node_modules/holdfast/docs/tools/review.md');
+    const page = read('node_modules/holdfast/packages/review/README.md');
     const [sarif = '', check = ''] = page.match(/(?<=- run: )npx .*/g) ?? [];
     execute('sh', '-c', sarif);
     expect(JSON.parse(read('locks.sarif')).runs[0].results).toContainEqual(

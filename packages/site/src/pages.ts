@@ -8,12 +8,18 @@ const OUTSIDE_DOCS = [
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'SECURITY.md',
+  'examples/README.md',
+  'packages/lab/README.md',
+  'packages/review/README.md',
   'spec/README.md',
 ];
 
 export function readPages(root: string): Map<string, string> {
   const pages = withIndexPages(readMarkdown(root, 'docs'));
-  for (const file of OUTSIDE_DOCS) pages.set(file, readFileSync(join(root, file), 'utf8'));
+  const examples = readdirSync(join(root, 'examples/recipes'))
+    .filter((file) => file.endsWith('.md'))
+    .map((file) => `examples/recipes/${file}`);
+  for (const file of [...OUTSIDE_DOCS, ...examples]) pages.set(file, readFileSync(join(root, file), 'utf8'));
   return pages;
 }
 

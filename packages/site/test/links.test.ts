@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -56,4 +56,18 @@ test('the link check reports missing files, missing anchors and links outside th
 
 test('npm ci does not install the site tools', () => {
   expect(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')).not.toMatch(/node_modules\/vitepress"/);
+});
+
+test('the index of the examples lists every page of examples/recipes', () => {
+  const pages = readPages(ROOT);
+  const examples = [...pages.keys()].flatMap((file) => /^examples\/(recipes\/.*)/.exec(file)?.[1] ?? []);
+  expect(examples).toContain('recipes/spread-shards.md');
+  expect(examples.filter((file) => !pages.get('examples/README.md')?.includes(`](${file})`))).toEqual([]);
+});
+
+test('the manual has at most 42,000 words', () => {
+  const manual = [...readPages(ROOT)].filter(
+    ([file]) => /^(README|docs\/(?!api|internals|decisions))/.test(file) && existsSync(join(ROOT, file)),
+  );
+  expect(manual.flatMap(([, text]) => text.match(/\S+/g) ?? []).length).toBeLessThanOrEqual(42_000);
 });

@@ -1,4 +1,4 @@
-/** What people type or paste into the search, by the address below docs/ that the first result must have. */
+/** What people type or paste into the search, by the first result's address: below docs/, or in examples/. */
 export const SEARCHES: Readonly<Record<string, readonly string[]>> = {
   'recipes/limit-a-rate': [
     'throttle',
@@ -10,13 +10,14 @@ export const SEARCHES: Readonly<Record<string, readonly string[]>> = {
     '429',
   ],
   'recipes/elect-a-leader': ['singleton', 'leader election', 'active-passive'],
-  'recipes/fill-a-cache': ['thundering herd', 'dogpile', 'stale-while-revalidate'],
+  'recipes/fill-a-cache': ['thundering herd', 'dogpile'],
+  'examples/recipes/serve-a-stale-value': ['stale-while-revalidate'],
   'recipes/handle-a-webhook-once': ['idempotency', 'idempotency key', 'dedupe', 'exactly once'],
   'recipes/carry-on-without-redis': ['circuit breaker'],
   'recipes/run-a-batch': ['p-limit'],
-  'recipes/run-once-more': ['debounce'],
+  'examples/recipes/run-once-more': ['debounce'],
   'recipes/postgres': ['advisory lock', 'pg_advisory_lock'],
-  'recipes/show-what-is-locked': ['isLocked'],
+  'examples/recipes/show-what-is-locked': ['isLocked'],
   'reference/safety': [
     'split brain',
     'split-brain',

@@ -26,6 +26,9 @@ const run = (script: string, ...args: string[]) =>
   promisify(execFile)(process.execPath, [join(ROOT, script), ...args], { env: downloadEnv() });
 const build = () => run('packages/site/dist/main.js', '--out', outDir, '--base', BASE, '--steps', '0');
 
+/** The path on the site for an address in KEYWORDS or SEARCHES. */
+const pathOf = (address: string) => (address.startsWith('examples/') ? address : `docs/${address}`);
+
 /** The first group of each match of `name`, within the parts of a page of docs/ that match `part`. */
 function namesIn(page: string, part: RegExp, name: RegExp): string[] {
   const parts = readFileSync(join(ROOT, 'docs', page), 'utf8').match(part) ?? [];
@@ -56,7 +59,7 @@ test('a warning has an anchor', () => {
 test('every section that has keywords exists', () => {
   const missing = Object.keys(KEYWORDS).filter((address) => {
     const [page = '', anchor] = address.split('#');
-    return !readFileSync(join(outDir, 'docs', page), 'utf8').includes(`id="${anchor}"`);
+    return !readFileSync(join(outDir, pathOf(page)), 'utf8').includes(`id="${anchor}"`);
   });
   expect(missing).toEqual([]);
 });
@@ -320,7 +323,8 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
   test('synonyms and pasted errors find their page first', { timeout: 600_000 }, async () => {
     const search = await openSearch();
     for (const [address, queries] of Object.entries(SEARCHES))
-      for (const query of queries) expect.soft((await search(query))[0], query).toContain(`/docs/${address}`);
+      for (const query of queries)
+        expect.soft((await search(query))[0], query).toContain(`/${pathOf(address)}`);
   });
 
   test('a question has its page among the first three results', async () => {
@@ -430,7 +434,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ['Docker', 'docs/guides/shutdown.html'],
     ['alert', 'docs/operations/telemetry.html'],
     ['fair', 'docs/reference/safety.html'],
-    ['cancel', 'docs/recipes/stop-a-running-answer.html'],
+    ['cancel', 'examples/recipes/stop-a-running-answer.html'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();

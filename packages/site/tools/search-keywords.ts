@@ -1,6 +1,7 @@
 /**
  * Words that should find a section although its heading lacks them: synonyms, other libraries' terms and
- * Redis's errors. A key is the section's address below docs/, and a test checks that it exists.
+ * Redis's errors. A key is the section's address below docs/, or begins with examples/. A test checks that it
+ * exists.
  */
 export const KEYWORDS: Readonly<Record<string, string>> = {
   'start/locks.html#locks':
@@ -45,7 +46,7 @@ export const KEYWORDS: Readonly<Record<string, string>> = {
     'singleton, election, LeaderLatch, active passive, standby, master',
   'recipes/fill-a-cache.html#fill-invalidate-and-refresh-a-cache':
     'thundering herd, dogpile, memoize, single flight, coalescing',
-  'recipes/fill-a-cache.html#serve-a-stale-value-while-refreshing': 'revalidate, SWR',
+  'examples/recipes/serve-a-stale-value.html#serve-a-stale-value-while-refreshing': 'revalidate, SWR',
   'recipes/handle-a-webhook-once.html#handle-a-webhook-once':
     'idempotency, idempotent, dedupe, deduplicate, deduplication, exactly once, duplicate',
   'recipes/carry-on-without-redis.html#fail-open-carry-on-without-redis':
@@ -57,7 +58,7 @@ export const KEYWORDS: Readonly<Record<string, string>> = {
   'reference/leases.html#ways-to-acquire': 'asyncDispose, RAII',
   'operations/limits.html#steady-memory': 'growing, cleanup',
   'recipes/tenants.html#limit-jobs-per-tenant': 'noisy neighbour, noisy neighbor, multitenant',
-  'recipes/show-what-is-locked.html#show-what-is-locked': 'isLocked, isBusy',
+  'examples/recipes/show-what-is-locked.html#show-what-is-locked': 'isLocked, isBusy',
   'reference/safety.html#safety':
     'split brain, network partition, netsplit, Jepsen, consistency, correctness',
   'reference/safety.html#on-one-server': 'first come first served',

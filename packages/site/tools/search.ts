@@ -47,7 +47,9 @@ export const search: NonNullable<DefaultTheme.Config['search']> = {
         ...FIELDS,
         // Only the build calls this function.
         extractField: (section, field) =>
-          field === 'keywords' ? (KEYWORDS[section.id.split('/docs/').at(-1)] ?? '') : section[field],
+          field === 'keywords'
+            ? (KEYWORDS[section.id.split(/\/docs\/|\/(?=examples\/)/).at(-1)] ?? '')
+            : section[field],
         // A code is a term of its own, besides its words.
         tokenize: (text) => [...text.split(/[\n\r\p{Z}\p{P}]+/u), ...(text.match(/\w*HOLDFAST_\w+/gi) ?? [])],
         // Only the build calls this function. A word keeps its "ing" or "ed" too, so that "runni" finds it.
@@ -103,7 +105,7 @@ export const search: NonNullable<DefaultTheme.Config['search']> = {
           if (id.includes('#option-')) return /#option-[a-z]+$/.test(id) ? 0.3 : 100;
           // Every export and method in the API reference has a heading, which would outrank the manual's.
           if (/\/api\/[^/]*$/.test(id)) return heading * 0.2;
-          if (!/\/docs\/\w+\/[^/]*$/.test(id)) return heading * 0.5;
+          if (!/\/(docs|examples)\/\w+\/[^/]*$/.test(id)) return heading * 0.5;
           const isPageTitle = (section?.titles as string[] | undefined)?.length === 0;
           return heading * (isPageTitle ? 2 : 1);
         },

@@ -1,11 +1,13 @@
-/** Runs the shell blocks of docs/operations/operating.md as they stand there. */
+/** Runs the shell blocks of docs/operations/operating.md and examples/recipes/sentinel.md as they stand there. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { isInstalled } from '../../../testkit/src/index.ts';
 import { PROGRAM } from '../support/cli.ts';
 
-const PAGE = readFileSync(new URL('../../../../docs/operations/operating.md', import.meta.url), 'utf8');
+const PAGE = ['docs/operations/operating.md', 'examples/recipes/sentinel.md']
+  .map((page) => readFileSync(new URL(`../../../../${page}`, import.meta.url), 'utf8'))
+  .join('\n');
 
 /** The names that the tests give to the blocks under each heading, in the page's order. */
 export const STEPS = {
@@ -14,12 +16,12 @@ export const STEPS = {
   'Without persistence': ['count holders'],
   'Fail over with Sentinel': ['check replicas', 'require no replicas', 'failover.sh'],
   'If the failover fails': ['end the failover', 'ask for the primary', 'demote', 'unpause'],
-  'Before Redis 6.2': ['stop and fail over'],
-  'Replace Sentinels': ['count Sentinels', 'forget Sentinels'],
   'Fail over in a Cluster': ['promote', 'check the promotion'],
   'If resharding is interrupted': ['fix the slot'],
   'A quorum': ['check the quorum'],
   'Replace a node with an empty one at the same address': ['find the longest lease'],
+  'Before Redis 6.2': ['stop and fail over'],
+  'Replace Sentinels': ['count Sentinels', 'forget Sentinels'],
 } as const;
 
 type Step = (typeof STEPS)[keyof typeof STEPS][number];

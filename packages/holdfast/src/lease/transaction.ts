@@ -22,7 +22,14 @@ export type ReadReplies<Reads extends readonly TransactionCommand[]> = {
       : ReadReply;
 };
 
-/** The second argument of the function that you pass to `Lock.transact`. It collects the writes. */
+/**
+ * The second argument of the function that you pass to `Lock.transact`. It collects the writes.
+ *
+ * A key may expire after it has been read. If a write such as `INCR` then creates it again, it gets the old
+ * key's deadline, which may have passed, unless your writes set or remove its expiry. The expiry of a single
+ * hash field is not restored. If a command such as `RENAME` or `SMOVE` needs the expired data, nothing is
+ * written, and the call rejects with a `ServerRefusedError`; run it again.
+ */
 export interface Transaction {
   /**
    * Adds commands to the writes, which are applied together after the function has returned. Sends nothing.

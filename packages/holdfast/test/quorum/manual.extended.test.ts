@@ -12,27 +12,27 @@ import { Nodes, openQuorum } from './support/nodes.ts';
 const ROOT = new URL('../../../../', import.meta.url);
 
 function codeUnder(page: string, heading: string): string {
-  const text = readFileSync(new URL(`docs/${page}`, ROOT), 'utf8');
+  const text = readFileSync(new URL(page, ROOT), 'utf8');
   const [, code] = /```js\n(.*?)```/s.exec(text.split(`# ${heading}\n`)[1] ?? '') ?? [];
   if (code === undefined) throw new Error(`${page} has no program under "${heading}"`);
   return code;
 }
 
-test.each(['With ioredis', 'With node-redis'])(
-  'the program "%s" runs while a node is down',
-  async (heading) => {
-    await using nodes = await Nodes.start();
-    await nodes.server(0).kill9();
-    const env = { ...process.env, REDIS_URLS: nodes.servers.map(({ url }) => url).join() };
-    const args = ['--input-type=module', '--eval', codeUnder('guides/redlock.md', heading)];
-    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
-    expect(stdout).toMatch(/^held on a majority; token \d+$/m);
-  },
-);
+test.each([
+  ['With ioredis', 'docs/guides/redlock.md'],
+  ['A quorum with node-redis', 'examples/recipes/quorum-with-node-redis.md'],
+])('the program "%s" runs while a node is down', async (heading, page) => {
+  await using nodes = await Nodes.start();
+  await nodes.server(0).kill9();
+  const env = { ...process.env, REDIS_URLS: nodes.servers.map(({ url }) => url).join() };
+  const args = ['--input-type=module', '--eval', codeUnder(page, heading)];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
+  expect(stdout).toMatch(/^held on a majority; token \d+$/m);
+});
 
 type Usable = Lock | Semaphore;
 type UseBoth = (from: Usable, to: Usable, work: (signal: AbortSignal) => unknown) => Promise<void>;
-const STEP = codeUnder('operations/operating.md', 'Deploy twice').replace(
+const STEP = codeUnder('docs/operations/operating.md', 'Deploy twice').replace(
   "'holdfast'",
   `'${new URL('packages/holdfast/bundle/index.js', ROOT)}'`,
 );

@@ -6,7 +6,7 @@ import { inVirtualTime, sleep } from './distant.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/start/timeouts.md', import.meta.url), 'utf8');
 
-/** One column of "Values to copy". An empty cell is 0, or for `cooldownMs` the default. */
+/** One column of "Values to copy". An empty cell is 0, or the default where that is not 0. */
 function column(index: number) {
   const cell = (option: string) => {
     const row = PAGE.split('\n').find((line) => line.startsWith(`| \`${option}\``));
@@ -14,14 +14,14 @@ function column(index: number) {
   };
   return {
     limits: {
-      ttlMs: cell('ttlMs'),
+      ttlMs: cell('ttlMs') || 10_000,
       maxHoldMs: cell('maxHoldMs'),
       cooldownMs: cell('cooldownMs') || undefined,
     },
     cooldownMs: cell('cooldownMs'),
     waitMs: cell('waitMs'),
     minHoldMs: cell('minHoldMs'),
-    graceMs: cell('graceMs'),
+    graceMs: cell('graceMs') || 25_000,
   };
 }
 const [REQUEST, JOB, CRON, PAYMENT] = [column(0), column(1), column(2), column(3)];
@@ -69,7 +69,7 @@ describe('ttlMs', () => {
 });
 
 describe('a maxHoldMs below the TTL', () => {
-  const { limits } = REQUEST;
+  const limits = { ...REQUEST.limits, ttlMs: 30_000 };
 
   test('is never renewed', () =>
     inVirtualTime(async (open) => {
@@ -117,7 +117,7 @@ describe('a request while Redis does not respond', () => {
         const { holdfast, cut } = open();
         const endedAt = await holdfast.lock('a', { ...options, maxOutageMs }).use(async () => {
           cut();
-          await sleep(15_000);
+          await sleep(1_000);
           return performance.now();
         });
         expect(performance.now() - endedAt).toBeCloseTo(tookMs, -2);

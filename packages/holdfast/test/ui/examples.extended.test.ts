@@ -1,4 +1,4 @@
-/** The examples of docs/tools/ui.md, as printed and with a login. */
+/** The examples that mount the dashboard, as printed and with a login. */
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
@@ -10,7 +10,9 @@ import { startWorker } from '../../../testkit/src/index.ts';
 import { startRedis } from './support/redis.ts';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
-const PAGE = readFileSync(join(ROOT, 'docs/tools/ui.md'), 'utf8');
+const PAGE = ['docs/tools/ui.md', 'examples/recipes/dashboard-in-fastify.md']
+  .map((file) => readFileSync(join(ROOT, file), 'utf8'))
+  .join('\n');
 const PATHS = ['/locks', '/locks/', '/locks/events', '/locks/release'];
 
 const LISTEN = {

@@ -4,7 +4,7 @@
  * 1. Mark its findings in faulty code in `test/forms`, beside similar code that is correct.
  * 2. Append its name to `fault.ts`, write its file in `faults/` (`no-expiry.ts` is a short one), and list it here.
  * 3. Give it a scenario in the lab, and run `scripts/generate/drawings.mjs`.
- * 4. Add it to the table in `docs/tools/review.md`.
+ * 4. Add it to the table in the package's README.
  */
 import type { Fault } from './fault.ts';
 import { blindDelete } from './faults/blind-delete.ts';

@@ -99,6 +99,9 @@ export class Lock {
 
 /**
  * Replaces the `Redlock` class of redlock 5. See docs/stack/migrating.md before you change the import.
+ *
+ * You can create one for each request, because those with the same clients share one Holdfast instance. Unit
+ * tests can keep using ioredis-mock, where waiters poll instead of queueing.
  * @example
  * import { Redlock } from 'holdfast/redlock';
  *

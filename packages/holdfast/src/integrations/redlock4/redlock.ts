@@ -99,6 +99,9 @@ export class Lock {
 /**
  * Replaces the `Redlock` class of redlock 3 and 4. See docs/stack/migrating.md before you change the import.
  * `require('holdfast/redlock4')` returns this class.
+ *
+ * It returns bluebird's promises if bluebird is installed, and native ones otherwise. The types declare
+ * native promises. Install bluebird if you use `disposer`, `.tap` or a filtered `.catch`.
  * @example
  * import Redlock from 'holdfast/redlock4';
  *

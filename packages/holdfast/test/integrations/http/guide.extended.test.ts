@@ -1,5 +1,5 @@
 // @module-tag nightly
-/** Runs the streaming routes of docs/stack/http.md with the real SDKs. The witness is their provider. */
+/** Runs the streaming routes of the manual and the examples with the real SDKs. The witness is their provider. */
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, request, type ServerResponse } from 'node:http';
@@ -14,7 +14,9 @@ import { createProject, ROOT } from '../support/project.ts';
 import { listen } from './support/exchange.ts';
 
 const redis = sharedServer();
-const page = readFileSync(join(ROOT, 'docs/stack/http.md'), 'utf8');
+const page = ['docs/stack/http.md', 'examples/recipes/ai-sdk.md', 'examples/recipes/stream-in-hono.md']
+  .map((file) => readFileSync(join(ROOT, file), 'utf8'))
+  .join('\n');
 
 function chunk(content: string, finish_reason: string | null = null): string {
   const choices = [{ index: 0, delta: { role: 'assistant', content }, finish_reason }];
@@ -36,7 +38,7 @@ async function asProgram(code: string): Promise<string> {
     server.listen(0, '127.0.0.1', () => process.send(server.address().port));`;
 }
 
-it.for(['Streaming a response', 'With the AI SDK', 'A download', 'In Hono'])(
+it.for(['Streaming a response', 'A download', 'The AI SDK in Express', 'Stream a response in Hono'])(
   '%s: Stop ends the call, frees the permit and logs nothing',
   { timeout: 360_000 },
   async (heading) => {
