@@ -208,9 +208,17 @@ test.for([
   }),
 );
 
-test('a function that ignores maxHoldMs keeps the lock for a ninth longer, and the cooldown', () =>
+test('the holder of a request hears of a forced release at its next renewal', () =>
   inVirtualTime(async (open) => {
-    const lock = open().holdfast.lock('a', REQUEST.limits);
+    const lease = await open().holdfast.lock('a', REQUEST.limits).acquire();
+    await open().holdfast.lock('a').forceRelease(lease.fencingToken);
+    await sleep(REQUEST.limits.ttlMs / 2);
+    expect(lease.lost?.reason).toBe('lost');
+  }));
+
+test('a function that ignores a maxHoldMs below the TTL keeps the lock for a ninth longer, and the cooldown', () =>
+  inVirtualTime(async (open) => {
+    const lock = open().holdfast.lock('a', { ...REQUEST.limits, ttlMs: 30_000 });
     const { maxHoldMs } = REQUEST.limits;
     const hung = outcomeOf(lock.use(() => sleep(2 * maxHoldMs)));
     await sleep(maxHoldMs + maxHoldMs / 9 + COOLDOWN_MS - 100);
