@@ -70,7 +70,7 @@ export const KEYWORDS: Readonly<Record<string, string>> = {
     'ECONNREFUSED, ECONNRESET, ENOTFOUND, ETIMEDOUT, EHOSTUNREACH, ENETUNREACH, EPIPE, READONLY, NOAUTH, WRONGPASS, CROSSSLOT, MOVED, CLUSTERDOWN, NOSCRIPT, OOM, MISCONF, ReplyError',
   'operations/troubleshooting.html#redis-is-behind': 'LOADING, latency',
   'operations/troubleshooting.html#a-lock-expired-during-the-work':
-    'LostLockError, LockNotOwnedError, IllegalMonitorStateException',
+    'lock expired, LostLockError, LockNotOwnedError, IllegalMonitorStateException',
   'operations/troubleshooting.html#the-process-does-not-exit': 'detectOpenHandles',
   'operations/troubleshooting.html#how-do-i-retry': 'retries, exponential backoff, jitter',
   'operations/troubleshooting.html#how-do-i-extend-a-lock':

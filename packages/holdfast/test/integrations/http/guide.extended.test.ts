@@ -38,56 +38,57 @@ async function asProgram(code: string): Promise<string> {
     server.listen(0, '127.0.0.1', () => process.send(server.address().port));`;
 }
 
-it.for(['Streaming a response', 'A download', 'The AI SDK in Express', 'Stream a response in Hono'])(
-  '%s: Stop ends the call, frees the permit and logs nothing',
-  { timeout: 360_000 },
-  async (heading) => {
-    const [, code = ''] = new RegExp(`# ${heading}\n.*?^\`\`\`ts\n(.*?)^\`\`\`$`, 'ms').exec(page) ?? [];
-    const [, method, path] = /app\.(\w+)\('(.*?)'/.exec(code) ?? [];
-    const calls: ServerResponse[] = [];
-    const url = await listen(
-      createServer((question, call) => {
-        question.resume();
-        calls.push(call.setHeader('content-type', 'text/event-stream'));
-      }),
-    );
-    using project = createProject(ROOT);
-    const sdk = onDemandIn(code);
-    if (sdk) await linkInto(project.path, sdk);
-    const program = join(project.path, 'main.mjs');
-    writeFileSync(program, await asProgram(code));
-    await redis.command('FLUSHALL');
-    const env = { REDIS_URL: redis.url, FILES_URL: url, OPENAI_BASE_URL: url, OPENAI_API_KEY: 'test' };
-    // Express logs nothing if NODE_ENV is "test".
-    await using service = startWorker(program, { env: { ...env, NODE_ENV: 'production' } });
-    const port = Number(await service.waitFor(Boolean, 60_000));
+it.for([
+  'Streaming a response',
+  'A download',
+  'A route that writes to its response',
+  'Stream a response in Hono',
+])('%s: Stop ends the call, frees the permit and logs nothing', { timeout: 360_000 }, async (heading) => {
+  const [, code = ''] = new RegExp(`# ${heading}\n.*?^\`\`\`ts\n(.*?)^\`\`\`$`, 'ms').exec(page) ?? [];
+  const [, method, path] = /app\.(\w+)\('(.*?)'/.exec(code) ?? [];
+  const calls: ServerResponse[] = [];
+  const url = await listen(
+    createServer((question, call) => {
+      question.resume();
+      calls.push(call.setHeader('content-type', 'text/event-stream'));
+    }),
+  );
+  using project = createProject(ROOT);
+  const sdk = onDemandIn(code);
+  if (sdk) await linkInto(project.path, sdk);
+  const program = join(project.path, 'main.mjs');
+  writeFileSync(program, await asProgram(code));
+  await redis.command('FLUSHALL');
+  const env = { REDIS_URL: redis.url, FILES_URL: url, OPENAI_BASE_URL: url, OPENAI_API_KEY: 'test' };
+  // Express logs nothing if NODE_ENV is "test".
+  await using service = startWorker(program, { env: { ...env, NODE_ENV: 'production' } });
+  const port = Number(await service.waitFor(Boolean, 60_000));
 
-    async function ask() {
-      const client = request({
-        host: '127.0.0.1',
-        port,
-        method,
-        path,
-        headers: { 'content-type': 'text/plain' },
-      });
-      client.on('error', () => {}).end(method === 'post' ? 'hello' : undefined);
-      return { client, call: await eventually(() => calls.shift()) };
-    }
+  async function ask() {
+    const client = request({
+      host: '127.0.0.1',
+      port,
+      method,
+      path,
+      headers: { 'content-type': 'text/plain' },
+    });
+    client.on('error', () => {}).end(method === 'post' ? 'hello' : undefined);
+    return { client, call: await eventually(() => calls.shift()) };
+  }
 
-    for (const hasBegun of [false, true]) {
-      const { client, call } = await ask();
-      if (hasBegun) {
-        call.write(chunk('one'));
-        const [response] = await once(client, 'response');
-        await once(response, 'data');
-      }
-      client.destroy();
-      await eventually(() => call.destroyed);
-    }
+  for (const hasBegun of [false, true]) {
     const { client, call } = await ask();
-    call.end(`${chunk('one')}${chunk('two', 'stop')}data: [DONE]\n\n`);
-    const [response] = await once(client, 'response');
-    expect(await text(response)).toMatch(/one.*two/s);
-    expect(service.stderr).toBe('');
-  },
-);
+    if (hasBegun) {
+      call.write(chunk('one'));
+      const [response] = await once(client, 'response');
+      await once(response, 'data');
+    }
+    client.destroy();
+    await eventually(() => call.destroyed);
+  }
+  const { client, call } = await ask();
+  call.end(`${chunk('one')}${chunk('two', 'stop')}data: [DONE]\n\n`);
+  const [response] = await once(client, 'response');
+  expect(await text(response)).toMatch(/one.*two/s);
+  expect(service.stderr).toBe('');
+});
