@@ -138,7 +138,9 @@ describe.concurrent('a lock around a PostgreSQL transaction', () => {
 });
 
 it('the statement of fence-single-statements.md reads a write in flight, and refuses a later stale one', async () => {
-  const page = readFileSync(new URL('../fence-single-statements.md', import.meta.url), 'utf8');
+  const page = ['../../../docs/recipes/postgres.md', '../fence-single-statements.md']
+    .map((file) => readFileSync(new URL(file, import.meta.url), 'utf8'))
+    .join('\n');
   const [, statement = ''] = /^```sql\n(.*?)^```$/ms.exec(page) ?? [];
   const pool = poolForTest();
   for (const [table] of page.matchAll(/CREATE TABLE [^;`]+/g)) await pool.query(table);
