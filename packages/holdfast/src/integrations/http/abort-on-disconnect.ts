@@ -13,7 +13,7 @@ const CLOSED_RESPONSE = ['ERR_STREAM_PREMATURE_CLOSE', 'ERR_STREAM_UNABLE_TO_PIP
 /**
  * Awaits `handler`, and aborts the lease's signal if the response closes unfinished meanwhile. Rejects with
  * the handler's error, unless that only reports the client's disconnect.
- * @param upstream controls the signal that the handler sees. Its `lossSignal` aborts only for a lost lease.
+ * @param upstream controls the signal that the handler sees.
  */
 export async function runAbortable(
   handler: () => unknown,
@@ -23,7 +23,7 @@ export async function runAbortable(
   const isClosedByProgram = watchDestroy(response);
   let hasClientLeft = false;
   const stopWatching = onResponseEnd(response, () => {
-    if (!isUnfinished(response) || upstream.lossSignal.aborted) return;
+    if (!isUnfinished(response) || upstream.loss.lost) return;
     hasClientLeft = !isClosedByProgram();
     abortQuietly(upstream);
     // `abortQuietly` ignores unhandled abort errors only for this turn of the event loop. The handler may

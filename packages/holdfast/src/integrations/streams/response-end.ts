@@ -27,8 +27,8 @@ export function onResponseEnd(response: NodeResponse, then: () => void): () => v
     return () => {};
   }
   // Both events are needed: Lambda adapters emit only `finish`, and a disconnect emits only `close`.
-  response.once('finish', then);
-  response.once('close', then);
+  response.on('finish', then);
+  response.on('close', then);
   // A pipelined response has no socket until it is next, and gets no event if the client leaves before that.
   const isQueued = response.socket === null && isReal(connection);
   const forget = onAbort(isQueued ? closeSignalOf(connection) : undefined, then);
