@@ -50,7 +50,8 @@ export function memoryResult(server: MemoryServer, lock: MemoryName): StoredResu
     async read(after) {
       const [flight, lease, now] = [stored(), holder(), clock.now()];
       const { result, forgotten, lastFailure, finalFailure } = flight;
-      const isUsable = result && (after === undefined ? result.validUntil > now : result.run > after);
+      if (after === undefined && result && result.validUntil > now) return { payload: result.payload };
+      const isUsable = result && after !== undefined && result.run > after;
       return {
         now,
         lastRun: Math.max(result?.run ?? 0, forgotten?.run ?? 0),
