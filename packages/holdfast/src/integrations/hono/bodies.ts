@@ -32,11 +32,14 @@ export function watchBodies(c: Context): Examine {
   const methods = c as unknown as Record<(typeof METHODS)[number], Method>;
   for (const name of METHODS) {
     const method = methods[name];
-    methods[name] = (body, ...rest) => {
+    const value: Method = (body, ...rest) => {
       const made = method.call(c, body, ...rest);
       if (streamKindOf(body) !== undefined) return made;
       return made instanceof Promise ? made.then(note) : note(made);
     };
+    // In Hono 5, the methods are getters of the prototype, which cannot be assigned to.
+    if (Object.hasOwn(c, name)) methods[name] = value;
+    else Object.defineProperty(c, name, { value, writable: true, configurable: true });
   }
   return (response) =>
     response === complete || streamKindOf(response) !== 'response'
