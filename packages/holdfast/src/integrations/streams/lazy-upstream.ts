@@ -2,6 +2,7 @@
  * Creates the `Upstream` of a lease only when its signal is first read or has to abort, or its response turns
  * out to be a stream. Many requests need none of that, and a signal is expensive.
  */
+import { type Loss, lossOf } from './loss.ts';
 import type { Losable } from './open-lease.ts';
 import { Upstream } from './upstream.ts';
 
@@ -17,12 +18,14 @@ const SIGNAL = {
 export class LazyUpstream {
   private upstream: Upstream | undefined;
   private isForgotten = false;
+  private readonly loss: Loss;
 
   /** @param onCreated may listen to the new signal before the program can */
   constructor(
     private readonly lease: Losable,
     private readonly onCreated?: (upstream: Upstream) => void,
   ) {
+    this.loss = lossOf(lease);
     // The getter can only hide one of the prototype, which is where Holdfast's leases have theirs.
     if (Object.hasOwn(lease, 'signal')) this.create();
     else if (Reflect.defineProperty(lease, OWNER, { value: this, configurable: true }))
@@ -30,9 +33,7 @@ export class LazyUpstream {
   }
 
   get(): Upstream {
-    if (this.upstream !== undefined) return this.upstream;
-    Reflect.deleteProperty(this.lease, 'signal');
-    return this.create();
+    return this.upstream ?? this.create();
   }
 
   forget(): void {
@@ -46,7 +47,7 @@ export class LazyUpstream {
   }
 
   private create(): Upstream {
-    this.upstream = new Upstream(this.lease);
+    this.upstream = new Upstream(this.lease, this.loss);
     this.onCreated?.(this.upstream);
     if (this.isForgotten) this.upstream.forget();
     return this.upstream;
