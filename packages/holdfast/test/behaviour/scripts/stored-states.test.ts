@@ -49,7 +49,7 @@ describe.each([
       await held();
       await command('ZADD', 'queue', NOW, `${B} 0${HOUR} w p own`);
       expect(await run('readWriteRelease', KEYS, [A, NOW, '', 0, 'own'])).toBe(
-        `released full 1 ${B} ${LAST + 1} ${NOW} ${HOUR}`,
+        `released empty 1 ${B} ${LAST + 1} ${NOW} ${HOUR}`,
       );
       expect(await scores('leases')).toMatchObject({ [`${B} w`]: END });
     });
