@@ -30,13 +30,12 @@ interface NodeClockReading {
 }
 
 export class Stamps {
-  /** The round-trip time of the slowest node in the nearest majority; 0 until a majority has replied. */
-  roundTripMs = 0;
   private readonly readings = new Map<number, NodeClockReading>();
   /** The last stamp that `next` has returned. */
   private last = 0;
-  /** The median of the nodes' clocks, minus our own; `-Infinity` before the first reading. */
-  private aheadUs = -Infinity;
+  /** These two are computed when they are read, since under load many readings come between two stamps. */
+  private cachedAheadUs: number | undefined;
+  private cachedRoundTripMs: number | undefined;
 
   constructor(
     private readonly clock: Clock,
@@ -52,11 +51,24 @@ export class Stamps {
       before !== undefined && before.aheadUs > aheadUs && readAt - before.aheadSince < MAX_AGE_MS;
     const [most, since] = keepsPrevious ? [before.aheadUs, before.aheadSince] : [aheadUs, readAt];
     this.readings.set(node, { serverUs, readAt, sentAt, aheadUs: most, aheadSince: since });
-    const ahead = [...this.readings.values()].map((one) => one.aheadUs);
-    ahead.sort((a, b) => a - b);
-    this.aheadUs = ahead[(ahead.length - 1) >> 1] ?? this.aheadUs;
-    const roundTrips = [...this.readings.values()].map((one) => one.readAt - one.sentAt);
-    this.roundTripMs = roundTrips.sort((a, b) => a - b)[this.majority - 1] ?? 0;
+    this.cachedAheadUs = undefined;
+    this.cachedRoundTripMs = undefined;
+  }
+
+  /** The round-trip time of the slowest node in the nearest majority; 0 until a majority has replied. */
+  get roundTripMs(): number {
+    this.cachedRoundTripMs ??= this.sorted((one) => one.readAt - one.sentAt)[this.majority - 1] ?? 0;
+    return this.cachedRoundTripMs;
+  }
+
+  /** The median of the nodes' clocks, minus our own; `-Infinity` before the first reading. */
+  private get aheadUs(): number {
+    this.cachedAheadUs ??= this.sorted((one) => one.aheadUs)[(this.readings.size - 1) >> 1] ?? -Infinity;
+    return this.cachedAheadUs;
+  }
+
+  private sorted(figureOf: (reading: NodeClockReading) => number): number[] {
+    return [...this.readings.values()].map(figureOf).sort((a, b) => a - b);
   }
 
   /** Whether other callers are likely to overtake a request on its way to the nodes. */
