@@ -25,7 +25,8 @@ vi.mock('../../src/integrations/redlock4/callback.ts', () => ({ withCallback: (w
 const PROCESSES = 3;
 const { HOLDFAST_SEED, HOLDFAST_SEEDS } = process.env;
 const SEEDS = HOLDFAST_SEEDS === undefined ? undefined : Number(HOLDFAST_SEEDS);
-const CONTROL_SEEDS = 30;
+/** A control stops at its first violation. The rarest one takes 55 seeds. */
+const CONTROL_SEEDS = 100;
 const SHORT_START = 'started on a lease of';
 const LATE_DEADLINE = "later than the server's";
 /** These have their own controls, and must not stand in for the other checks. */
