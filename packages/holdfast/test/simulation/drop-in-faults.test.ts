@@ -81,3 +81,22 @@ it('does not take up a mutex that has expired before the reply', () =>
     expect(await heir.tryAcquire()).toBe(false);
     await close((serversOf([client]).instance as Internals).context, 0);
   }));
+
+it('does not acquire a mutex whose move to its identifier is confirmed just before the expiry', () =>
+  play(seed, async ({ time }, owner) => {
+    const server = new ModelServer(() => EPOCH_MS + time.now);
+    let isMove = false;
+    // Only the move has two keys. Its script is new to the server, so the EVAL is the attempt that runs.
+    const serve: Network['serve'] = (run, { name, keys }) => {
+      if (name === 'EVAL' && keys.length === 2) {
+        isMove = true;
+        client.delayReplies(998.5);
+      }
+      run();
+    };
+    const client = new Connection({ time, server, random: () => 0.25, serve, log: () => {} }, owner, true);
+    const options = { identifier: 'job', lockTimeout: 1_000, acquireAttemptsLimit: 1, refreshInterval: 0 };
+    const mutex = new Mutex(client, 'a', options);
+    expect([await mutex.tryAcquire(), isMove]).toEqual([false, true]);
+    await close((serversOf([client]).instance as Internals).context, 0);
+  }));
