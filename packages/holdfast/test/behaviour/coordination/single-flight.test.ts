@@ -109,6 +109,31 @@ it('notifies every waiting process, without passing the lock along', async () =>
   expect(await resultTtl(name)).toBeGreaterThan(0);
 });
 
+it.each([
+  ['leaves no cooldown after close()', undefined, expect.any(ClosedError)],
+  ['still runs in a drain', FOREVER_MS, 'ran'],
+])('a flight that has the lock, but has not begun its function, %s', async (_, drainMs, expected) => {
+  await using one = intercepted(server.port, LONG_TIMEOUTS);
+  const name = fresh('flight');
+  const [reading, replies] = [withResolvers<void>(), withResolvers<void>()];
+  let reads = 0;
+  one.wire.forward = (command) => {
+    const reply = one.wire.deliver(command);
+    // The second read is the one after the grant.
+    if (command.head?.[0] !== scripts.resultRead.sha || ++reads !== 2) return reply;
+    reading.resolve();
+    return replies.promise.then(() => reply);
+  };
+  const outcome = one.holdfast.singleFlight(name, () => 'ran').catch((error) => error);
+  await reading.promise;
+  expect(await server.command('EXISTS', name)).toBe(1);
+  const closing = one.holdfast.close({ drainMs });
+  await sleep(20); // the latency of the reply
+  replies.resolve();
+  await closing;
+  expect([await outcome, await server.command('EXISTS', name)]).toEqual([expected, 0]);
+});
+
 it('starts a new run for a caller that came after the end, although its process was still waiting', async () => {
   await using runner = await open(server.port, LONG_TIMEOUTS);
   await using slow = intercepted(server.port, LONG_TIMEOUTS);
