@@ -103,6 +103,19 @@ describe('the cooldown stays', () => {
     expect(await server.command('EXISTS', name)).toBe(1);
   });
 
+  test('if close() comes while a codec still works, for example on the body of a response', async () => {
+    await using one = intercepted(server.port, LONG_TIMEOUTS);
+    const name = freshName();
+    const encode = (signal: AbortSignal) => {
+      setImmediate(() => one.holdfast.close());
+      return once(signal, 'abort').then(() => 'late');
+    };
+    const codec = { encode, decode: () => AbortSignal.abort() };
+    await expect(one.holdfast.singleFlight(name, ({ signal }) => signal, { codec })).rejects.toThrow();
+    await one.holdfast.close();
+    expect(await server.command('EXISTS', name)).toBe(1);
+  });
+
   test('if the function of a flight blocks the event loop until its lease has ended', async () => {
     await using one = intercepted(server.port, LONG_TIMEOUTS);
     const name = freshName();
