@@ -46,4 +46,19 @@ describe.each(libraries)('%s', (library) => {
   );
 });
 
+test.runIf(glide).each(['subscriber closed, server lost', 'subscriber left open, server lost'])(
+  'a program with GLIDE exits by itself: %s',
+  async (scenario) => {
+    await using doomed = await startServer();
+    await using worker = startWorker(new URL('./fixtures/exit-worker.mjs', import.meta.url), {
+      args: [join(folder, 'adapters.mjs'), '@valkey/valkey-glide', String(doomed.port), scenario],
+    });
+    await worker.waitFor(() => true, 50_000);
+    await doomed.kill9();
+    worker.send('lost');
+    const { code } = await worker.exited;
+    expect({ code, stderr: worker.stderr }).toEqual({ code: 0, stderr: '' });
+  },
+);
+
 if (!glide) test.skip('NOT RUN: GLIDE does not load here', () => {});
