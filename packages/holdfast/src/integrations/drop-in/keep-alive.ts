@@ -9,16 +9,12 @@
  * | stopped  | (no timer)                | none; `stop()` leads here from any state                     |
  */
 import { MAX_WAIT_MS } from '../../options/values.ts';
+import { realImmediate } from '../../util/real-timers.ts';
 
 /** The longest pause before a failed renewal is retried. */
 const RETRY_MS = 100;
 /** Timers fire late, and the loss has to be reported before the expiry. */
 const TIMER_SLACK_MS = 5;
-/**
- * Node's own `setImmediate`, saved before a test can install fake timers. A test that advances them past the
- * expiry must not lose a lock whose renewal is about to resolve.
- */
-const { setImmediate } = globalThis;
 
 export interface Renewable {
   readonly intervalMs: number;
@@ -75,8 +71,9 @@ export class KeepAlive {
   private async renew(): Promise<void> {
     const { expiresAt } = this;
     // Reports the loss if this renewal has not succeeded by the expiry. The immediate lets Node first read a
-    // reply that has already arrived, which changes `expiresAt`.
-    this.setTimer(this.remainingMs, () => setImmediate(() => this.expiresAt === expiresAt && this.lose()));
+    // reply that has already arrived, which changes `expiresAt`. It is a real one, so that advancing fake
+    // timers does not lose a lock whose renewal is about to resolve.
+    this.setTimer(this.remainingMs, () => realImmediate(() => this.expiresAt === expiresAt && this.lose()));
     try {
       await this.lock.renew();
       this.schedule();
