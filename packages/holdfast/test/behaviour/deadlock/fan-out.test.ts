@@ -108,3 +108,41 @@ test('of items that deadlock among themselves, only one is the victim', async ()
     { reason: expect.any(DeadlockError) },
   ]);
 });
+
+/** Each step holds its own lock, and waits for that of the step before it. The first one runs `first`. */
+function chain(holdfast: Holdfast, length: number, first: () => Promise<unknown>) {
+  const allHeld = Promise.withResolvers<void>();
+  let held = 0;
+  const step = (i: number) =>
+    holdfast.lock(`step:${i}`).use(async () => {
+      if (++held === length) allHeld.resolve();
+      await allHeld.promise;
+      await (i === 0 ? first() : holdfast.lock(`step:${i - 1}`).use(() => {}));
+    });
+  return Promise.allSettled(times(length, step));
+}
+
+test('a step of a long chain of waiting holders costs no more reads than one of a short chain', async () => {
+  const { holdfast, checks } = measured();
+  const readsForEachStep = async (length: number) => {
+    const before = checks.calls.length;
+    const ended = chain(holdfast, length, () => new Promise((resolve) => setTimeout(resolve, 1_000)));
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect((await ended).every(({ status }) => status === 'fulfilled')).toBe(true);
+    return (checks.calls.length - before) / (length - 1);
+  };
+  expect(await readsForEachStep(40)).toBeLessThanOrEqual(await readsForEachStep(4));
+  await holdfast.close();
+});
+
+test('a long chain that becomes a cycle has one victim', async () => {
+  const { holdfast } = measured();
+  const ended = chain(holdfast, 40, async () => {
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    await holdfast.lock('step:39').use(() => {});
+  });
+  await vi.advanceTimersByTimeAsync(1_000);
+  const errors = (await ended).flatMap((one) => (one.status === 'rejected' ? [one.reason] : []));
+  expect(errors).toEqual([expect.any(DeadlockError)]);
+  await holdfast.close();
+});
