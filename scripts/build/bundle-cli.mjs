@@ -2,6 +2,7 @@
 // but without the library, whose own bundle it imports. `holdfast run` should add at most 150 ms to Node's
 // own startup time (`npm run start-cost`).
 import { rmSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { bundleName, CLI_ENTRY, ENTRIES } from './entries.mjs';
 import { inAscii } from './in-ascii.mjs';
@@ -30,6 +31,20 @@ const sharedLibrary = {
   },
 };
 
+/**
+ * Gets Node's modules without `import`, which reads every export, and so loads all that they would load lazily:
+ * Web Crypto for `node:crypto`, the streams for `node:fs`, and so on.
+ */
+const lazyBuiltins = {
+  name: 'lazy-builtins',
+  resolveId: (id, _, { kind }) =>
+    kind === 'import-statement' && isBuiltin(id) && id !== 'node:module' ? `\0builtin:${id}` : undefined,
+  load: (id) =>
+    id.startsWith('\0builtin:')
+      ? `module.exports = process.getBuiltinModule('${id.slice('\0builtin:'.length)}');`
+      : undefined,
+};
+
 const inputs = [
   ...['cli', 'holdfast'].flatMap((name) => filesIn(at(`packages/${name}/dist`), '.js')),
   ...['bundle-cli', 'entries', 'in-ascii', 'licences'].map((name) => at(`scripts/build/${name}.mjs`)),
@@ -43,7 +58,7 @@ if (!isUpToDate([`${bundle}/main.js`, `${bundle}/LICENSES.txt`], inputs)) {
     platform: 'node',
     makeAbsoluteExternalsRelative: false,
     logLevel: 'warn',
-    plugins: [sharedLibrary, inAscii],
+    plugins: [sharedLibrary, lazyBuiltins, inAscii],
   });
   const { output } = await build.write({
     dir: bundle,
