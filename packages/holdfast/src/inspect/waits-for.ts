@@ -10,11 +10,15 @@ import type { Subject, WaitLink } from '../errors.ts';
 import { processInfosOf } from '../session/process-info.ts';
 import type { Session } from '../session/session.ts';
 
+/** The instances whose inspections leave `waits` empty. See `admin/without-waits.ts`. */
+export const withoutWaits: WeakSet<Session> = new WeakSet();
+
 /**
  * The transitive waits of the holders of `subject`. Empty if they cannot be read, so that `inspect` can still
  * show the rest.
  */
 export async function waitsFor(session: Session, subject: Subject): Promise<readonly WaitLink[]> {
+  if (withoutWaits.has(session)) return [];
   const { kind, name } = subject;
   return linksFrom(session, { kind, name }).catch(() => []);
 }
