@@ -3,8 +3,6 @@ import { startWorker, type Worker } from '@holdfast/testkit';
 import { unhandled } from './bounded.ts';
 
 const TIMEOUT_MS = 120_000;
-/** The default of Node 20. That of Node 24 grows with the machine's memory. */
-const NODE_OPTIONS = `--max-semi-space-size=16 ${process.env.NODE_OPTIONS ?? ''}`;
 /** In a process that waits some seconds for its turn, V8 would shrink the heap and discard optimised code. */
 const V8_FLAGS = ['--no-memory-reducer'];
 
@@ -22,7 +20,7 @@ export class Pool<Assignment, Job extends object, Reply> implements AsyncDisposa
     const execArgv = [...V8_FLAGS, ...v8Flags];
     const url = new URL(`../dist/${script}`, import.meta.url);
     this.workers = assignments.map((one) =>
-      startWorker(url, { execArgv, env: { NODE_OPTIONS, ASSIGNMENT: JSON.stringify(one) } }),
+      startWorker(url, { execArgv, env: { ASSIGNMENT: JSON.stringify(one) } }),
     );
     this.ready = Promise.all(this.workers.map((worker) => worker.waitFor(() => true, TIMEOUT_MS)));
     this.ready.catch(() => {});

@@ -5,7 +5,7 @@ import type { Redis } from 'ioredis';
 import type { Mutex } from 'redis-semaphore';
 import { TTL_MS } from '../../../libraries/contender.ts';
 import { withSignal } from '../../../libraries/holdfast.ts';
-import { type Case, ONE_NAME, roundsOf } from '../case.ts';
+import { type Case, ONE_NAME, roundsOf, type Side } from '../case.ts';
 import {
   freeLock,
   freeMutex,
@@ -72,6 +72,33 @@ const allOf = (count: number): Case => ({
     return async () => (await redlock.acquire(times(count, newName), TTL_MS)).release();
   },
 });
+
+const ALL_OF_200: Case = { ...allOf(200), size: { calls: 10, warmUpRounds: 10, rounds: 12 } };
+
+/** redlock has one lease for the whole set. Like `all()`, these have one for each lock. */
+const separateMutexes = withRedisSemaphore(({ Mutex }, redis) => async () => {
+  const all = times(200, () => new Mutex(redis, newName()));
+  await Promise.all(all.map((one) => one.acquire()));
+  await Promise.all(all.map((one) => one.release()));
+});
+
+/**
+ * 80 holders in chains of this length. Each waits for the lock of the one before it, and so is checked for a
+ * deadlock, while the first works for 200 ms.
+ */
+const chainsOf = (length: number): Side =>
+  withHoldfast((holdfast) => async () => {
+    const base = newName();
+    const allHeld = Promise.withResolvers<void>();
+    let held = 0;
+    const step = (i: number) =>
+      holdfast.lock(`${base}:${i}`).use(async () => {
+        if (++held === 80) allHeld.resolve();
+        await allHeld.promise;
+        await (i % length === 0 ? sleep(200) : holdfast.lock(`${base}:${i - 1}`).use(noWork));
+      });
+    await Promise.all(times(80, step));
+  });
 
 export const LOCKS: readonly Case[] = [
   { name: 'lock', peer: REDIS_SEMAPHORE, ours: freeLock(), theirs: freeMutex() },
@@ -142,5 +169,13 @@ export const LOCKS: readonly Case[] = [
     theirs: freeMutex(),
   },
   allOf(2),
-  { ...allOf(200), size: { calls: 10, warmUpRounds: 10, rounds: 12 } },
+  ALL_OF_200,
+  { ...ALL_OF_200, name: 'all() of 200, beside 200 locks', peer: '200 Mutexes', theirs: separateMutexes },
+  {
+    name: 'nested waits, a chain of 80',
+    peer: 'Holdfast with 10 chains of 8',
+    size: { calls: 1, warmUpRounds: 3, rounds: 5 },
+    ours: chainsOf(80),
+    theirs: chainsOf(8),
+  },
 ];

@@ -1,6 +1,6 @@
 /** `useForStream`: a lock that is held until a stream has been read. */
 import { type Case, roundsOf } from '../case.ts';
-import { newName, under, withHoldfast, withRedisSemaphore } from '../sides.ts';
+import { type Hold, newName, withHoldfast, withRedisSemaphore } from '../sides.ts';
 
 const CHUNK = new Uint8Array(100);
 
@@ -16,9 +16,22 @@ async function readToEnd(stream: ReadableStream<Uint8Array>): Promise<void> {
   while (!(await reader.read()).done);
 }
 
+/** The least that returns a stream, and releases at its end. It would not notice a lost lock. */
+async function streamUnder(hold: Hold, chunks: number): Promise<ReadableStream<Uint8Array>> {
+  await hold.acquire();
+  const reader = streamOf(chunks).getReader();
+  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    const { done, value } = await reader.read();
+    if (!done) return controller.enqueue(value);
+    await hold.release();
+    controller.close();
+  };
+  return new ReadableStream({ pull }, { highWaterMark: 0 });
+}
+
 const streamed = (chunks: number, calls: number): Case => ({
   name: `useForStream(), ${chunks.toLocaleString('en-US')} chunks`,
-  peer: 'the stream under a Mutex',
+  peer: 'a stream that releases a Mutex',
   size: roundsOf(calls),
   ours: withHoldfast(async (holdfast) => {
     const { useForStream } = await import('holdfast/http');
@@ -26,9 +39,41 @@ const streamed = (chunks: number, calls: number): Case => ({
   }),
   theirs: withRedisSemaphore(
     ({ Mutex }, redis) =>
-      () =>
-        under(new Mutex(redis, newName()), () => readToEnd(streamOf(chunks))),
+      async () =>
+        readToEnd(await streamUnder(new Mutex(redis, newName()), chunks)),
   ),
 });
 
-export const STREAMS: readonly Case[] = [streamed(2, 150), streamed(1_000, 5)];
+async function* generate(): AsyncGenerator<Uint8Array> {
+  for (let left = 1_000; left > 0; left--) yield CHUNK;
+}
+
+async function* generateUnder(hold: Hold): AsyncGenerator<Uint8Array> {
+  await hold.acquire();
+  try {
+    yield* generate();
+  } finally {
+    await hold.release();
+  }
+}
+
+async function iterate(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  for await (const _ of chunks);
+}
+
+const GENERATED: Case = {
+  name: 'useForStream(), a generator of 1,000 chunks',
+  peer: 'yield* under a Mutex',
+  size: roundsOf(5),
+  ours: withHoldfast(async (holdfast) => {
+    const { useForStream } = await import('holdfast/http');
+    return async () => iterate(await useForStream(holdfast.lock(newName()), generate));
+  }),
+  theirs: withRedisSemaphore(
+    ({ Mutex }, redis) =>
+      () =>
+        iterate(generateUnder(new Mutex(redis, newName()))),
+  ),
+};
+
+export const STREAMS: readonly Case[] = [streamed(2, 150), streamed(1_000, 5), GENERATED];

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { sum } from '../../../stats.ts';
 import type { Case, Setup, Side, Size } from '../case.ts';
 import { scanLocks } from '../scan.ts';
-import { holdfastOn, ioredis, LONG_MS, newName, PREFIX, times } from '../sides.ts';
+import { holdfastOn, ioredis, LONG_MS, newName, noWork, PREFIX, times } from '../sides.ts';
 
 const pathOf = (url: string): string => fileURLToPath(new URL(url, import.meta.url));
 const CLI = pathOf('../../../../../cli/bin/holdfast.js');
@@ -20,9 +20,7 @@ const program =
   async (setup) => ({
     async run() {
       const args = ['-ec', '"$@" >/dev/null; times', 'bash', ...commandOf(setup)];
-      const { stdout } = await promisify(execFile)('bash', args, {
-        env: { ...process.env, NODE_OPTIONS: '' },
-      });
+      const { stdout } = await promisify(execFile)('bash', args);
       const [, ofChildren = ''] = stdout.split('\n');
       const seconds = [...ofChildren.matchAll(/(\d+)m(\d+)\D(\d+)s/g)].map(
         ([, minutes, whole, fraction]) => 60 * Number(minutes) + Number(`${whole}.${fraction}`),
@@ -47,11 +45,19 @@ const seedOf =
     await Promise.all(times(locks, () => holdfast.lock(newName()).acquire({ ttlMs: LONG_MS, renew: false })));
   };
 
-const ls = (what: string, locks: number, otherKeys: number): Case => ({
+/** A released lock leaves its fence for a while, under the prefix that `ls` scans. */
+async function seedReleased(setup: Setup): Promise<void> {
+  const holdfast = await holdfastOn(await ioredis(setup));
+  for (let left = 100_000; left > 0; left -= 500)
+    await Promise.all(times(500, () => holdfast.lock(newName()).use(noWork)));
+  await seedOf(100, 0)(setup);
+}
+
+const ls = (what: string, seed: (setup: Setup) => Promise<void>): Case => ({
   name: `holdfast ls, ${what}`,
   peer: 'a script with SCAN, GET, PTTL',
   size: startsOf(2),
-  seed: seedOf(locks, otherKeys),
+  seed,
   ours: program((setup) => [NODE, CLI, 'ls', ...serverOptions(setup)]),
   theirs: program(({ port }) => [NODE, pathOf('../scan-worker.js'), String(port)]),
 });
@@ -111,8 +117,9 @@ export const TOOLS: readonly Case[] = [
     ours: program((setup) => [NODE, CLI, 'run', 'job', ...serverOptions(setup), '--', 'true']),
     theirs: program(() => [NODE, '-e', '']),
   },
-  ls('100 locks among 100,000 keys', 100, 100_000),
-  ls('5,000 locks', 5_000, 0),
+  ls('100 locks among 100,000 keys', seedOf(100, 100_000)),
+  ls('100 locks among 100,000 released ones', seedReleased),
+  ls('5,000 locks', seedOf(5_000, 0)),
   review('small tree', ['redis-semaphore'], startsOf(3)),
   review('large tree', ['ioredis', '@nestjs/core'], {
     calls: 1,
