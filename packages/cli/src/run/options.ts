@@ -4,6 +4,7 @@ export interface RunOptions extends ConnectionOptions {
   readonly ttl: number;
   /** In ms; `Infinity` = forever; `false` = do not wait. */
   readonly wait: number | false;
+  readonly isDefaultWait: boolean;
   /** Minimum time to hold the lock, in ms. */
   readonly atLeast?: number;
   /** Maximum time for the command to run, in ms. */
