@@ -21,3 +21,8 @@ export function streamKindOf(value: unknown): StreamKind | undefined {
   if ('_readableState' in value) return 'node';
   return Symbol.asyncIterator in value ? 'async iterable' : undefined;
 }
+
+/** Unlike Node's `isGeneratorFunction`, this also recognises one that is bound or behind a proxy. */
+export function isGeneratorFunction(fn: unknown): boolean {
+  return Object.prototype.toString.call(fn).endsWith('GeneratorFunction]');
+}

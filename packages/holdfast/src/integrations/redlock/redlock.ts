@@ -6,6 +6,7 @@
  * the lock is taken or lost (see `../drop-in/handle.ts`).
  */
 import { EventEmitter } from 'node:events';
+import { checkWork } from '../../lease/use.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 import type { Evaluate } from '../drop-in/connection.ts';
 import { reportFailure } from '../drop-in/failures.ts';
@@ -195,6 +196,7 @@ export class Redlock extends EventEmitter {
     checkDuration(duration);
     const routine = third ?? second;
     if (typeof routine !== 'function') throw argumentError('INVARIANT: routine is not a function.');
+    checkWork(routine, 'using(resources, duration, routine)');
     const settings = typeof second === 'function' ? this.settings : { ...this.settings, ...second };
     const context = { lock: await this.acquire(resources, duration, settings), extensions: 0 };
     // The lock may have expired already, if another routine has blocked the event loop since the reply.

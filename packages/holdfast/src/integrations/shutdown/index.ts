@@ -4,6 +4,7 @@ import type { Server } from 'node:net';
 import type { HoldfastLocks } from '../../holdfast-locks.ts';
 import { checkKeys, integer, MAX_WAIT_MS, shown } from '../../options/values.ts';
 import { argumentError } from '../../util/argument-errors.ts';
+import { isGeneratorFunction } from '../../util/stream-kind.ts';
 import { checkInstance } from '../check-instance.ts';
 import { Connections } from './connections.ts';
 import { ProcessShutdown } from './process-shutdown.ts';
@@ -58,9 +59,14 @@ export function shutDownGracefully(holdfast: HoldfastLocks, options: ShutdownOpt
   checkKeys(options, ['server', 'graceMs', 'beforeDrain', 'afterDrain']);
   const { server, graceMs, beforeDrain, afterDrain } = options;
   if (graceMs !== undefined) integer('graceMs', graceMs, 1, MAX_WAIT_MS);
-  for (const [name, hook] of Object.entries({ beforeDrain, afterDrain }))
+  for (const [name, hook] of Object.entries({ beforeDrain, afterDrain })) {
     if (hook !== undefined && typeof hook !== 'function')
       throw argumentError(`${name}: expected a function, got ${shown(hook)}`);
+    if (isGeneratorFunction(hook))
+      throw argumentError(
+        `${name}: the body of a generator function would never run; pass an ordinary function`,
+      );
+  }
   const connections = server === undefined ? undefined : new Connections(server);
   shutdown ??= new ProcessShutdown();
   return shutdown.add({ holdfast, connections, graceMs, beforeDrain, afterDrain });
