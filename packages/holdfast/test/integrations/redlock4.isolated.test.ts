@@ -1,6 +1,9 @@
 /** `holdfast/redlock4` does what programs written for redlock 4 rely on. */
+import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
@@ -96,4 +99,10 @@ test("with bluebird's using", async () => {
   expect(failures).toEqual([]);
   await using(redlock.disposer(resource, 5_000, failed), (lock: Lock) => lock.unlock());
   expect(failures).toEqual([expect.any(Redlock.LockError)]);
+});
+
+test.each(['before', 'after'])('with bluebird, and timers that are faked %s the import', async (when) => {
+  const args = [join(import.meta.dirname, 'programs/redlock4-fake-timers.cjs'), server.url, when];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 30_000 });
+  expect(stdout).toBe('LockError\n');
 });

@@ -22,7 +22,7 @@ import {
   scriptOf,
   withDefaults,
 } from '../redlock/settings.ts';
-import { type Callback, findBluebird, type Untyped, withCallback } from './callback.ts';
+import { bluebird, type Callback, type Untyped, withCallback } from './callback.ts';
 import { LockError } from './errors.ts';
 
 /** A lock that is granted faster than this was free at the first attempt, however short `retryDelay` is. */
@@ -223,7 +223,6 @@ export class Redlock extends EventEmitter {
    * @throws TypeError if bluebird is not installed
    */
   disposer(resource: string | string[], ttl: number, onError?: Callback): Untyped {
-    const bluebird = findBluebird();
     if (bluebird === undefined) throw argumentError('disposer: needs bluebird; run `npm install bluebird`');
     const dispose = (lock: Lock) => lock.unlock().catch((error: unknown) => onError?.(error));
     return bluebird.resolve(acquire(this, resource, ttl)).disposer(dispose);
