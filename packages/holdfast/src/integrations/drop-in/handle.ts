@@ -13,6 +13,8 @@
 export interface Handle {
   /** The secret that is stored with the lock and proves ownership. */
   readonly value: string;
+  /** The same for all handles of one hold in this process. */
+  readonly id: string;
   /** When the lock expires, by `performance.now()`. It is 0 until this handle has acquired or renewed it. */
   readonly expiresAt: number;
   /** The length of the renewal that `expiresAt` comes from, if calls may overlap. It may be another call's. */

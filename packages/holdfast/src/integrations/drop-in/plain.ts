@@ -52,6 +52,11 @@ export class PlainHandle implements Handle {
     readonly value: string,
   ) {}
 
+  /** A program may use one value for other keys or servers too. */
+  get id(): string {
+    return JSON.stringify([this.servers.number, this.keys, this.value]);
+  }
+
   /**
    * Makes one attempt. If it gets no majority, the lock is released on each server that may have granted it.
    */
