@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import cron, { type ScheduledTask, type TaskEvent, type TaskFn, type TaskOptions } from 'node-cron';
+import cron, { type ScheduledTask, type TaskFn, type TaskOptions } from 'node-cron';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { Holdfast } from '../../src/index.ts';
@@ -15,6 +15,8 @@ const CHILD = join(import.meta.dirname, 'programs/cron-job.mjs');
 /** A random delay that outlasts the test. */
 const DELAYED = { maxRandomDelay: 2e9 };
 const logger = { info() {}, warn() {}, error() {}, debug() {} };
+
+type TaskEvent = Parameters<ScheduledTask['once']>[0];
 
 const next = (task: ScheduledTask, event: TaskEvent) => new Promise((resolve) => task.once(event, resolve));
 const childOf = (task: ScheduledTask) => Reflect.get(task, 'forkProcess') as ChildProcess;

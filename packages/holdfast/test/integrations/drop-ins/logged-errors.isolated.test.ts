@@ -17,7 +17,7 @@ const logged = (value: unknown) => inspect(value, { depth: null, showHidden: tru
 /** The first server works, and the others refuse every write. */
 let servers: RedisProcess[];
 beforeAll(async () => {
-  servers = await startServers(3);
+  servers = await startServers(3, {});
   for (const server of servers.slice(1)) await server.command('CONFIG', 'SET', 'min-replicas-to-write', '1');
 });
 afterAll(() => Promise.all(servers.map((server) => server.shutdown())));
