@@ -1,5 +1,5 @@
 // @module-tag nightly
-/** `holdfast/hono` with Hono 5 and version 2 of its Node.js server. The other tests use Hono 4. */
+/** `holdfast/hono` with Hono 4 and version 1 of its Node.js server. The other tests use Hono 5. */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -45,7 +45,7 @@ const redis = sharedServer();
 let packages: string;
 
 beforeAll(async () => {
-  packages = await installPackages({ hono: '5.0.9', '@hono/node-server': '2.2.0' });
+  packages = await installPackages({ hono: '4.13.28', '@hono/node-server': '1.19.20' });
 }, 360_000);
 
 it('handlers and the RPC client keep their types', { timeout: 360_000 }, () => {
