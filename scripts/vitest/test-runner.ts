@@ -1,4 +1,4 @@
-import { type RunnerTestFile, TestRunner } from 'vitest';
+import { type RunnerTestFile, type TestContext, TestRunner } from 'vitest';
 
 /** Each test of a recipe starts a server and three processes. These cover most of the library's calls. */
 const SAMPLE_RECIPES = /\/(cache-fill|edit-lock|frameworks|graceful-shutdown|leader|tenant-limits)\./;
@@ -11,5 +11,10 @@ export default class TaggingRunner extends TestRunner {
       file.tags = [...(file.tags ?? []), isNightly ? 'nightly' : 'extended'];
     }
     super.onCollectStart(file);
+  }
+
+  override extendTaskContext(context: TestContext): TestContext {
+    context.task.meta.isInOtherTier = !TestRunner.matchesTags(context.task.tags ?? []);
+    return super.extendTaskContext(context);
   }
 }

@@ -1,5 +1,11 @@
-import { createTagsFilter } from '@vitest/runner/utils';
 import type { Reporter, SerializedError, TestCase, TestModule, TestRunEndReason, Vitest } from 'vitest/node';
+
+declare module 'vitest' {
+  interface TaskMeta {
+    /** `--tags-filter` leaves the test out. Vitest tells only the runner, which sets this. */
+    isInOtherTier?: boolean;
+  }
+}
 
 const SLOW_FILE_MS = 20_000;
 /** How many slow files are listed. Outside of CI, the summary has to fit on a screen. */
@@ -26,9 +32,9 @@ export default class CountsReporter implements Reporter {
 
   /** Prints at the exit of the process, so that the summary comes after those of all other reporters. */
   onInit({ config }: Vitest): void {
-    const isInTier = createTagsFilter(config.tagsFilter ?? [], config.tags);
-    this.#isSelected = ({ tags, fullName }) =>
-      isInTier(tags) && (config.testNamePattern?.test(fullName.replaceAll(' > ', ' ')) ?? true);
+    this.#isSelected = (test) =>
+      !test.meta().isInOtherTier &&
+      (config.testNamePattern?.test(test.fullName.replaceAll(' > ', ' ')) ?? true);
     // Vitest exits only after a timer, and a repeated signal would end it first, without an `exit` event.
     process.prependListener('SIGTERM', () => process.exit(143));
     process.once('exit', () => {
