@@ -1,0 +1,25 @@
+/** Our own lint rule. If a release of Biome stopped matching its pattern, nothing else would fail. */
+import { spawnSync } from 'node:child_process';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+
+const ROOT = join(import.meta.dirname, '../../..');
+
+test.for([
+  ['await fc.assert(property);', 0],
+  ['await fc.assert(property).catch(report);', 0],
+  ['fc.assert(property);', 1],
+  ['void fc.assert(property, { seed });', 1],
+  ['await run(() => { fc.assert(property); });', 1],
+  ["import { assert } from 'fast-check'; assert(property);", 1],
+] as const)("fast-check's assert has to be awaited: %s", ([code, status]) => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-lint-'));
+  const file = join(folder.path, 'a.test.ts');
+  writeFileSync(file, code);
+  const biome = join(ROOT, 'node_modules/.bin/biome');
+  const result = spawnSync(biome, ['lint', '--vcs-enabled=false', file], { cwd: ROOT, encoding: 'utf8' });
+  expect(result.status, result.stderr).toBe(status);
+  expect(result.stderr.includes('fc.assert()')).toBe(status === 1);
+});
