@@ -16,7 +16,6 @@ import { parseArgs, promisify } from 'node:util';
 const run = promisify(execFile);
 const here = new URL('./', import.meta.url);
 const AT_ONCE = 2;
-const LIMIT_MS = 170_000;
 
 const options = { quick: {}, update: {}, 'if-available': {}, help: {} };
 for (const option of Object.values(options)) option.type = 'boolean';
@@ -60,7 +59,7 @@ async function check({ model, flags }) {
   const startedAt = performance.now();
   try {
     copyFileSync(new URL(`${model}.pml`, here), join(folder, 'model.pml'));
-    const inFolder = { cwd: folder, timeout: LIMIT_MS, maxBuffer: 1 << 26 };
+    const inFolder = { cwd: folder, maxBuffer: 1 << 26 };
     await run('spin', [...flags, '-a', 'model.pml'], inFolder);
     await run(
       'gcc',

@@ -19,6 +19,7 @@ import type { Scenario } from './scenarios/scenario.ts';
 interface Options {
   readonly full?: true;
   readonly only: readonly string[];
+  readonly except: readonly string[];
   readonly seed: number;
   readonly json?: true;
   readonly page?: string;
@@ -44,6 +45,12 @@ const program = new Command('gauntlet')
       .choices(scenarios.map(({ id }) => id))
       .default([] as string[], 'all'),
   )
+  .addOption(
+    new Option('--except <scenario...>', 'leave out these scenarios')
+      .choices(scenarios.map(({ id }) => id))
+      .default([] as string[], 'none')
+      .conflicts('only'),
+  )
   .option('--seed <n>', 'seed for the fault schedule (default: random)', parseSeed)
   .option('--json', 'print the results as JSON')
   .option('--page <file>', 'write the results as Markdown')
@@ -58,7 +65,7 @@ const seed = options.seed ?? Math.floor(Math.random() * 1e9);
 
 function chosen(): Scenario[] {
   if (options.only.length > 0) return scenarios.filter(({ id }) => options.only.includes(id));
-  return scenarios.filter(({ onlyFull }) => full || !onlyFull);
+  return scenarios.filter(({ id, onlyFull }) => (full || !onlyFull) && !options.except.includes(id));
 }
 
 if (options.list) {
