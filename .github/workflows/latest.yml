@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: latest
+          node-version: 26
       - run: sudo apt-get update && sudo apt-get install -y redis-server
       - name: Pin the latest versions in every workspace
         run: |

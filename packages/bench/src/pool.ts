@@ -3,7 +3,7 @@ import { startWorker, type Worker } from '@holdfast/testkit';
 import { unhandled } from './bounded.ts';
 
 const TIMEOUT_MS = 120_000;
-/** The default of Node 20. That of Node 24 grows with the machine's memory. */
+/** A fixed young generation, since the default grows with the machine's memory. */
 const NODE_OPTIONS = `--max-semi-space-size=16 ${process.env.NODE_OPTIONS ?? ''}`;
 /** In a process that waits some seconds for its turn, V8 would shrink the heap and discard optimised code. */
 const V8_FLAGS = ['--no-memory-reducer'];

@@ -54,7 +54,7 @@ const right: ScenarioReport = {
 
 export const RUN: RunReport = {
   server: `Redis 7.0.15 ${EVIL}`,
-  node: 'v20.19.0',
+  node: 'v26.15.1',
   at: '2026-01-02T03:04:05.678Z',
   seed: 1,
   maxOrders: 6_000,
@@ -80,7 +80,7 @@ const VERDICTS = [
 
 export const MARKET: MarketReport = {
   result: {
-    ...{ server: 'Redis 7.0.15', node: 'v20.19.0', cpus: 2, seconds: 5 },
+    ...{ server: 'Redis 7.0.15', node: 'v26.15.1', cpus: 2, seconds: 5 },
     failures: [],
     cells: [cell(`WATCH ${EVIL}`, 400), cell('Holdfast, item', 4_000)],
   },

@@ -25,7 +25,7 @@ type Item = { dueMs: number } & ({ bytes: Buffer } | { end: 'fin' | 'rst' });
 
 /**
  * Closes by RST if possible. While an `end()` is pending, `resetAndDestroy` fails with EINVAL and leaks the
- * handle, and Node 20 then spins forever at exit.
+ * handle.
  */
 export function resetSocket(socket: Socket): void {
   if (socket.writableEnded && !socket.writableFinished) socket.destroy();
