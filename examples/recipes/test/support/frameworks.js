@@ -90,7 +90,7 @@ export function frameworksIn(packages) {
       }),
     'serverless-http': async (title, ...route) =>
       require('serverless-http')(await listeners[title](...route)),
-    'hono/aws-lambda': (_, ...route) => require('hono/aws-lambda').handle(honoApp(honoRoute(...route))),
+    '@hono/aws-lambda': (_, ...route) => require('@hono/aws-lambda').handle(honoApp(honoRoute(...route))),
   };
 
   return { listeners, adapters, ws: require('ws') };
