@@ -1,4 +1,5 @@
 import { type RunnerTestFile, type TestContext, TestRunner } from 'vitest';
+import type {} from '../../packages/testkit/src/vitest-reporter.ts'; // Declares `isInOtherTier`.
 
 /** Each test of a recipe starts a server and three processes. These cover most of the library's calls. */
 const SAMPLE_RECIPES = /\/(cache-fill|edit-lock|frameworks|graceful-shutdown|leader|tenant-limits)\./;
