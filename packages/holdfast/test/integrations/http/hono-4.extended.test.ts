@@ -65,7 +65,7 @@ describe.each([1, 2])('over HTTP/%i', (version) => {
   let seatWithoutWait: Lock;
 
   beforeEach(async () => {
-    const instance = await open(redis.port, { ttlMs: LONG, waitMs: LONG });
+    const instance = await open(redis.port, { ttlMs: LONG, waitMs: LONG, cooldownMs: 20 });
     ({ holdfast } = instance);
     seat = holdfast.lock('seat');
     seatWithoutWait = holdfast.lock('seat', { waitMs: 0 });
