@@ -8,7 +8,7 @@
 import { MAX_WAIT_MS } from '../../options/values.ts';
 import { validUntil } from '../../protocol/validity.ts';
 import { inRootContext } from '../../util/background.ts';
-import { realTimeouts } from '../../util/real-timers.ts';
+import { realClearTimeout, realTimeout } from '../../util/real-timers.ts';
 import { type Handle, NotOurs } from '../drop-in/handle.ts';
 import type { KeepAlive } from '../drop-in/keep-alive.ts';
 import type { Backend } from './backends.ts';
@@ -77,7 +77,7 @@ export class Held {
       if (this.isShared()) void this.readExpiry();
       this.follow();
     };
-    this.timer = inRootContext(() => realTimeouts().setTimeout(read, delayMs)).unref();
+    this.timer = inRootContext(() => realTimeout(read, delayMs)).unref();
   }
 
   /** Called when this object gives up the hold. */
@@ -102,7 +102,7 @@ export class Held {
 
   private stopTimers(): void {
     this.keepAlive?.stop();
-    if (this.timer !== undefined) realTimeouts().clearTimeout(this.timer);
+    if (this.timer !== undefined) realClearTimeout(this.timer);
   }
 
   private list(): void {
