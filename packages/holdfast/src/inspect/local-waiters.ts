@@ -6,6 +6,7 @@
 
 import type { Subject } from '../errors.ts';
 import type { Turn } from '../protocol/grant.ts';
+import { type PublicCaller, publicCaller } from '../protocol/holder-id.ts';
 import type { Session } from '../session/session.ts';
 
 /** An instance, with what only its own process knows about local turns. */
@@ -15,17 +16,20 @@ export interface Inspector {
   readonly partsForCall: () => {
     /** The instance's local queues (`acquire/cohort/`). */
     readonly cohorts: {
-      waitersOf(
-        subject: Subject,
-      ): readonly { readonly waitedMs: number; readonly target: { readonly permits: number } }[];
+      waitersOf(subject: Subject): readonly LocalWaiter[];
       /** The running turns. `firstToken` is the token under which the server knows the shared lease. */
       turnsOf(subject: Subject): readonly (Turn & { readonly firstToken: number })[];
     };
   };
 }
 
-interface KnownWaiter {
-  readonly clientId: string;
+interface LocalWaiter {
+  readonly waitedMs: number;
+  readonly target: { readonly permits: number };
+  readonly details: { readonly limitPart?: string | undefined };
+}
+
+interface KnownWaiter extends PublicCaller {
   readonly waitedMs: number;
 }
 
@@ -50,7 +54,11 @@ export function withLocalWaiters<W extends KnownWaiter>(
   const { clientId } = session;
   // If the server lists no waiter of ours, this is -1, which puts the local waiters first.
   const queued = waiters.findIndex((one) => one.clientId === clientId);
-  const own = local.map(({ waitedMs, target }) => ({ clientId, waitedMs, permits: target.permits }));
+  const own = local.map(({ waitedMs, target, details: { limitPart = '' } }) => ({
+    ...publicCaller(clientId + limitPart),
+    waitedMs,
+    permits: target.permits,
+  }));
   const all = [...waiters.slice(0, queued + 1), ...own, ...waiters.slice(queued + 1)];
   return { waiters: all.slice(0, MAX_WAITERS), queueLength: queueLength + local.length };
 }
