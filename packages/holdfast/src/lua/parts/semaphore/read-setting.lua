@@ -3,7 +3,7 @@ local function readSetting(key)
   local limit, given, passed, setAt, version =
     unpack(redis.call('zmscore', key, '#limit', '#given', '#passed', '#set', '#version'))
   return {
-    limit = tonumber(limit), given = tonumber(given), passed = tonumber(passed),
+    limit = tonumber(limit), given = tonumber(given), passed = setAt and tonumber(passed) or nil,
     setAtUs = setAt and -setAt or nil, version = version and -version or nil,
   }
 end
