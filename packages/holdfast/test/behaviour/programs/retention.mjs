@@ -233,6 +233,7 @@ for (const [title, consume] of [
     useForStream(here.lock(name), () => Readable.from([data]), { signal: lasting }).then(consume),
   );
 add('setLimit', (name) => here.semaphore(name).setLimit(2));
+add('removeLimit', (name) => here.semaphore(name).removeLimit());
 add('advice', () => here.advice());
 add('on and off', (_, data) => {
   const listener = () => data;

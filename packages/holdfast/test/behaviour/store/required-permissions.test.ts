@@ -97,7 +97,7 @@ describe.each(KINDS)('%s', (kind) => {
     expect(await one.inspect(name)).toMatchObject({ state: 'free', queueLength: 0 });
   }
 
-  /** The same for a semaphore with slots, plus setLimit and a WrongTypeError. */
+  /** The same for a semaphore with slots, plus a caller that passes a waiter, setLimit and a WrongTypeError. */
   async function exerciseSemaphore(one: Holdfast, two: Holdfast): Promise<void> {
     const name = freshName('seats');
     const seats = one.semaphore(name, { limit: 2, slots: true, waitMs: 500 });
@@ -110,6 +110,13 @@ describe.each(KINDS)('%s', (kind) => {
     expect(await lease.renew()).toBe('renewed');
     expect(await lease.release()).toBe('released');
     await (await waiting).release();
+    const held = await seats.acquire(2);
+    const heldBack = seats.use(() => {}, { waitMs: 60_000 });
+    await eventually(async () => (await seats.inspect()).queueLength === 1);
+    await two.semaphore(name, { limit: 4, slots: true }).use(() => {});
+    await held.release();
+    await heldBack;
+    await seats.removeLimit();
     await seats.setLimit(3);
     await expect(two.lock(name).acquire()).rejects.toMatchObject({
       name: 'WrongTypeError',
