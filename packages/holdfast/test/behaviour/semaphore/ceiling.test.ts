@@ -1,4 +1,5 @@
 /** A caller's own limit with `localTurns`, and in the error of a wait. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
@@ -57,6 +58,8 @@ describe.each([
     expect(high.slots[0]?.slot).toBe(1);
     await service.removeLimit();
     await low.release();
+    // A turn relies on the server's last confirmation for 20 ms.
+    await sleep(30);
     await high.release();
     await using next = await second;
     expect(next.slots[0]?.slot).toBe(0);
