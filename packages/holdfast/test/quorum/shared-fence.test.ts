@@ -105,6 +105,64 @@ it.each(Object.entries(USES))(
   },
 );
 
+const pool = ({ holdfast }: Peer, name: string) => holdfast.semaphore(name, { limit: 1, slots: true });
+const slotToken = (peer: Peer, name: string) => pool(peer, name).use((lease) => lease.fencingToken);
+
+/** Ways to use a semaphore's slot, each of which resolves with its last token. */
+const SLOT_USES: typeof USES = {
+  'a single use': slotToken,
+  async 'a hand-off'(peer, name) {
+    const first = await pool(peer, name).acquire();
+    await peer.drain();
+    const next = slotToken(peer, name);
+    await eventually(async () => (await pool(peer, name).inspect()).queueLength === 1);
+    await peer.drain();
+    await first.release();
+    return next;
+  },
+  async 'an adoption'(peer, name) {
+    const first = await pool(peer, name).acquire();
+    await peer.drain();
+    await using adopted = await peer.holdfast.adopt(first.detach());
+    return adopted.fencingToken;
+  },
+};
+
+it.each(
+  Object.entries(SLOT_USES).flatMap(([how, use]) => [[how, false, use] as const, [how, true, use] as const]),
+)(
+  "after %s, a slot's tokens outlast the key and a wrong clock, with setLimit: %s",
+  async (_, setsLimit, use) => {
+    const name = freshName();
+    await using before = await nodes.open();
+    await slotToken(before, name);
+    await before.drain();
+    await nodes.each('HSET', name, 'f0', String((Date.now() + 5 * HOUR_MS) * 1000));
+    const token = await use(before, name);
+    await before.drain();
+    await nodes.each('DEL', name);
+    await using after = await openQuorum(nodes.servers);
+    if (setsLimit) await pool(after, name).setLimit(1);
+    expect(await slotToken(after, name)).toBeGreaterThan(token);
+  },
+);
+
+it("a semaphore's key stays for two days only with narrow key patterns", async () => {
+  await using wide = await nodes.open();
+  await using narrow = await asUser(...NARROW);
+  const hours = [];
+  for (const peer of [wide, narrow]) {
+    const name = freshName();
+    await slotToken(peer, name);
+    await peer.drain();
+    hours.push((await hoursLeft(name)).map((left) => Number(left) >= 48));
+  }
+  expect(hours).toEqual([
+    [false, false, false],
+    [true, true, true],
+  ]);
+});
+
 it.each([
   ['narrow key patterns', NARROW],
   ['an emptied script cache', ['~*', '&*', '+@all']],

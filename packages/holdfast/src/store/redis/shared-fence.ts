@@ -1,10 +1,10 @@
 /**
  * Decides whether the scripts on one node of a quorum use the "shared fence". That is a single key in which
- * the node remembers the highest token of each group of names, so that each lock's own record can expire
+ * the node remembers the highest token of each group of names, so that each name's own record can expire
  * early (`lua/parts/quorum-lock/shared-fence.lua`). The scripts also work without it.
  *
  * A Cluster, a service that checks slots and a narrow ACL rule all refuse a script that names the key, before
- * the script runs. So `RedisVoter` sends its scripts through this class, which repeats a refused one without
+ * the script runs. So `RedisVoter` and `RedisSlots` send their scripts through this class, which repeats a refused one without
  * the key. An error is "vague" if it does not mention permissions, slots or shards. It may then be a proxy's
  * temporary failure, so the script is first tried with the key once more.
  *
@@ -20,8 +20,11 @@
  */
 import { GivenUpError, ServerRefusedError } from '../../errors.ts';
 import { isPermissionMissing, isRecoverable } from '../../failure/classify.ts';
+import { scripts } from '../../lua/generated-all.ts';
+import type { Script } from '../../lua/script.ts';
 import { crc16 } from '../../protocol/hash-slot.ts';
 import type { Call } from './pending-call.ts';
+import type { ScriptRunner } from './script-runner.ts';
 
 const GROUPS = 4_096;
 
@@ -31,8 +34,8 @@ export interface FenceShare {
   readonly group: string;
 }
 
-/** Sends a script, with the shared fence as its last key if there is a share. */
-type Send<T> = (share?: FenceShare) => Promise<T>;
+/** Sends a script, with the shared fence as its last key if that is given. */
+type Send<T> = (key?: string) => Promise<T>;
 
 /**
  * Returns the group of a name, which is its member in the shared fence. The whole name is hashed, since
@@ -75,25 +78,46 @@ export class SharedFence {
     return reply;
   }
 
+  /** Runs a script by the rules of `run`. The key, and with it any `group`, follow the script's own. */
+  script(
+    runner: ScriptRunner,
+    script: Script,
+    {
+      keys,
+      args,
+      group,
+    }: { readonly keys: readonly string[]; readonly args: readonly string[]; readonly group?: string },
+    call: Call,
+  ): Promise<unknown> {
+    const send = (key?: string) =>
+      key === undefined
+        ? runner.script(script, keys, args, call)
+        : runner.script(script, [...keys, key], group === undefined ? args : [...args, group], call);
+    const probe = (key?: string) =>
+      runner.script(scripts.keyType, key === undefined ? keys : [...keys, key], [], {
+        limits: { deadlineAt: call.limits.deadlineAt },
+      });
+    return this.run(call, send, probe);
+  }
+
   /**
    * Runs a script with the key, unless the key is disabled. After a refusal, `recover` sends the script
    * again.
    * @param probe runs a read-only script with the same keys. It replaces `send` once the call is cancelled,
    *   because a repeated vote would then arrive after the attempt's release.
    */
-  run<T>(group: string, call: Call, send: Send<T>, probe?: Send<unknown>): Promise<T> {
+  run<T>(call: Call, send: Send<T>, probe?: Send<unknown>): Promise<T> {
     const { key, isSuspect } = this;
     if (key === undefined) return send();
-    const share = { key, group };
-    return send(share).then(this.prove, async (refusal: unknown) => {
+    return send(key).then(this.prove, async (refusal: unknown) => {
       if (!isRefusal(refusal)) throw refusal;
-      const sendIfWanted = async (shareToTry?: FenceShare): Promise<{ reply: T } | undefined> => {
-        if (!call.limits.isCancelled?.()) return { reply: await send(shareToTry) };
+      const sendIfWanted = async (keyToTry?: string): Promise<{ reply: T } | undefined> => {
+        if (!call.limits.isCancelled?.()) return { reply: await send(keyToTry) };
         if (probe === undefined) throw new GivenUpError(call.subject, refusal);
-        await probe(shareToTry);
+        await probe(keyToTry);
         return undefined;
       };
-      const sent = await this.recover(refusal, share, isSuspect, sendIfWanted);
+      const sent = await this.recover(refusal, key, isSuspect, sendIfWanted);
       if (sent === undefined) throw new GivenUpError(call.subject, refusal);
       return sent.reply;
     });
@@ -103,8 +127,8 @@ export class SharedFence {
    * Runs a release, with the key only if that is proven to work. A release has to succeed at its first
    * request, because its caller may disconnect before a second one.
    */
-  release<T>(group: string, call: Call, send: Send<T>): Promise<T> {
-    return this.isProven ? this.run(group, call, send) : send();
+  release<T>(call: Call, send: Send<T>): Promise<T> {
+    return this.isProven ? this.run(call, send) : send();
   }
 
   /**
@@ -113,7 +137,7 @@ export class SharedFence {
    */
   private async recover<T>(
     refusal: ServerRefusedError,
-    share: FenceShare,
+    key: string,
     wasSuspect: boolean,
     send: Send<T>,
   ): Promise<T> {
@@ -122,7 +146,7 @@ export class SharedFence {
     if (!namesKeys(error)) {
       if (this.isProven) throw error;
       try {
-        return this.prove(await send(share));
+        return this.prove(await send(key));
       } catch (again) {
         if (!isRefusal(again)) throw again;
         error = again;
