@@ -2,6 +2,7 @@
  * What the callers of a scenario observed. All instances run in one process, so all times come from one
  * monotonic clock.
  */
+import type { Override } from '../../../testkit/src/ceiling.ts';
 import type { LeaseLostReason, LeaseOptions } from '../../src/index.ts';
 import type { Topology } from './deployment.ts';
 import type { NetworkFault, Request, Scenario, Setup } from './scenario.ts';
@@ -21,6 +22,8 @@ export interface Attempt extends Span {
   readonly names: readonly string[];
   readonly options: LeaseOptions & { readonly waitMs: number };
   readonly identifier?: string | undefined;
+  /** What it asks of the semaphore. */
+  readonly wants?: { readonly limit: number; readonly permits: number } | undefined;
   readonly nested?: boolean;
   /** The call whose work has made this one. */
   readonly outer?: Attempt;
@@ -69,7 +72,9 @@ export class History<S extends Setup = Scenario> {
   readonly faults: (Span & { kind: NetworkFault['do'] })[] = [];
   readonly closes: (Span & { instance: number; drainMs: number })[] = [];
   readonly evictions: (Span & { token: number; released: boolean })[] = [];
+  /** Every limit beside that of the scenario. */
   readonly limits: number[] = [];
+  readonly overrides: Override[] = [];
   readonly guards: { key: string; outcome: string; applied?: number }[] = [];
   /** Names that were still taken after all instances had closed. */
   readonly leftTaken: string[] = [];

@@ -12,10 +12,10 @@ export class Recorder {
 
   ask(what: Omit<Attempt, 'id' | 'from' | 'to'>): Attempt {
     const attempt = { ...what, id: this.history.attempts.length, from: now(), to: Infinity };
-    const { id, instance, method, names, options, identifier, nested } = attempt;
+    const { id, instance, method, names, options, identifier, nested, wants } = attempt;
     this.history.attempts.push(attempt);
     this.history.log(
-      `#${id} i${instance} ${method} ${names} ${JSON.stringify({ ...options, identifier, nested })}`,
+      `#${id} i${instance} ${method} ${names} ${JSON.stringify({ ...options, ...wants, identifier, nested })}`,
     );
     return attempt;
   }

@@ -73,8 +73,9 @@ export class World<S extends Setup = Scenario> {
       case 'setLimit':
         if (this.scenario.kind !== 'semaphore') return;
         history.limits.push(disturbance.limit);
-        await this.#operator.semaphore('main').setLimit(disturbance.limit);
-        return;
+        return this.#override(disturbance.limit);
+      case 'removeLimit':
+        return this.#override(undefined);
       default: {
         const from = now();
         await link.fail(disturbance);
@@ -113,6 +114,14 @@ export class World<S extends Setup = Scenario> {
     close.to = now();
     link.disconnect();
     this.history.log(`i${instance} closed`);
+  }
+
+  async #override(limit: number | undefined): Promise<void> {
+    const semaphore = this.#operator.semaphore('main');
+    const override = { limit, from: now(), to: Infinity };
+    this.history.overrides.push(override);
+    await (limit === undefined ? semaphore.removeLimit() : semaphore.setLimit(limit));
+    override.to = now();
   }
 
   async #forceRelease(): Promise<void> {

@@ -24,21 +24,14 @@ export interface Hold {
   readonly stopMs?: number;
   /** Released by an operator, which its holder may not know yet. */
   isForced?: boolean;
+  /** Is told that the hold is still valid, whenever one begins. */
+  readonly seen?: (() => void) | undefined;
 }
 
 /** A snapshot from the start of a request. */
 export interface Asked {
-  readonly at: number;
   /** The highest token issued for each resource. */
   readonly tokens: ReadonlyMap<string, number>;
-}
-
-interface Capacity {
-  readonly of: string;
-  readonly capacity: number;
-  isSet: boolean;
-  /** Does not apply to requests made after this time. */
-  until: number;
 }
 
 export const STILL_STOPPING = 'beside work that is still stopping';
@@ -54,32 +47,24 @@ export class Believed {
   private idleSince = 0;
   longestIdleMs = 0;
 
-  private readonly capacities: Capacity[];
+  private readonly capacities: Map<string, number>;
 
   /** @param capacities the capacity of each resource; default 1 */
   constructor(
     private readonly time: VirtualTime,
     capacities: Readonly<Record<string, number>>,
   ) {
-    this.capacities = Object.entries(capacities).map(([of, capacity]) => ({
-      ...{ of, capacity, isSet: true, until: Infinity },
-    }));
+    this.capacities = new Map(Object.entries(capacities));
   }
 
   /** Any request from now on must get a greater token than those in this snapshot. */
   asked(): Asked {
-    return { at: this.time.now, tokens: new Map(this.highest) };
+    return { tokens: new Map(this.highest) };
   }
 
-  /** Starts a capacity change. The old capacity may apply until the returned function is called. */
-  limit(of: string, capacity: number): () => void {
-    const before = this.capacities.filter((other) => other.of === of && other.isSet);
-    const one = { of, capacity, isSet: false, until: Infinity };
-    this.capacities.push(one);
-    return () => {
-      one.isSet = true;
-      for (const other of before) other.until = Math.min(other.until, this.time.now);
-    };
+  /** The capacity is the highest limit that anybody has passed. `CeilingCheck` knows when a lower one applies. */
+  limit(of: string, capacity: number): void {
+    this.capacities.set(of, Math.max(capacity, this.capacityOf(of)));
   }
 
   /** Picks a lease to force-release. */
@@ -106,8 +91,9 @@ export class Believed {
     const working = [...new Set([...this.holds, ...this.stopping.keys()])].filter(
       (other) => other !== hold && (others.includes(other) || this.isStopping(other)),
     );
+    if (this.isValid(hold)) for (const one of [hold, ...others]) one.seen?.();
     for (const claim of hold.isForced ? [] : hold.claims) {
-      if (this.checkCapacity(claim, others, asked)) this.checkCapacity(claim, working, asked, STILL_STOPPING);
+      if (this.checkCapacity(claim, others)) this.checkCapacity(claim, working, STILL_STOPPING);
       this.checkGrant(claim, asked);
     }
     this.holds.add(hold);
@@ -142,12 +128,11 @@ export class Believed {
   private checkCapacity(
     { of, weight, fencingToken }: Claim,
     others: readonly Hold[],
-    asked: Asked,
     how = 'held',
   ): boolean {
     const claims = others.flatMap((other) => other.claims).filter((other) => other.of === of);
     const held = claims.reduce((sum, other) => sum + other.weight, weight);
-    const capacity = this.capacityOf(of, asked.at);
+    const capacity = this.capacityOf(of);
     if (held > capacity)
       this.violations.push(
         `${held} of ${capacity} of ${of} ${how} at ${this.time.now}: ${claims.map((one) => one.fencingToken)} and ${fencingToken}`,
@@ -156,7 +141,7 @@ export class Believed {
   }
 
   private checkGrant({ of, weight, fencingToken, slots = [] }: Claim, asked: Asked): void {
-    const capacity = this.capacityOf(of, asked.at);
+    const capacity = this.capacityOf(of);
     if (slots.some((slot) => slot >= capacity))
       this.violations.push(`slots ${slots} of ${of} at ${this.time.now}, with a limit of ${capacity}`);
     if (fencingToken === undefined) return;
@@ -166,9 +151,8 @@ export class Believed {
     this.highest.set(of, Math.max(this.highest.get(of) ?? 0, fencingToken));
   }
 
-  private capacityOf(thing: string, askedAt: number): number {
-    const known = this.capacities.filter(({ of, until }) => of === thing && until >= askedAt);
-    return known.length === 0 ? 1 : Math.max(...known.map(({ capacity }) => capacity));
+  private capacityOf(thing: string): number {
+    return this.capacities.get(thing) ?? 1;
   }
 
   private isStopping(hold: Hold): boolean {

@@ -135,10 +135,11 @@ if (HOLDFAST_SEED === undefined)
 
 /** How many fixed seeds each kind of run gets. A quorum costs several times as much as one server. */
 function seedsOf(kind: Kind): Record<'usual' | 'outages' | 'overtaking', number> {
-  const { servers, ways }: Contest = CONTESTS[kind];
+  const { servers, ways, limited, limits }: Contest = CONTESTS[kind];
   const overtaking = servers === 3 ? 3 : 6;
   if (ways.some((way) => 'call' in way)) return { usual: servers === 3 ? 6 : 15, outages: 1, overtaking };
-  return { usual: kind === 'semaphore over three servers' ? 10 : 30, outages: 5, overtaking };
+  if (limits) return { usual: servers === 3 ? 6 : 15, outages: 2, overtaking: 2 };
+  return { usual: limited && servers === 3 ? 10 : 30, outages: 5, overtaking };
 }
 
 async function checkSeeds(kind: Kind, seeds: number, variant?: Variant): Promise<void> {
