@@ -87,6 +87,20 @@ describe.concurrent('a limit per tenant and in total', () => {
     expect(runs.filter(({ start }, i) => start < (runs[i - 1]?.end ?? 0))).toEqual([]);
   });
 
+  it("keeps a tenant's waiting jobs within its plan if a script passes a higher limit", async () => {
+    await using fleet = await startFleet('tenant-limits');
+    const { journal } = fleet;
+    const [a, b] = fleet.replicas;
+    const jobs = submit(a, { id: 'shop' }, 6, { until: 'finish' });
+    await journal.started(2);
+    await fleet.queued('tenant:shop', 4, 'waiters');
+    expect(await submit(b, { id: 'shop', limit: 50 })).toEqual(['done']);
+    expect((await a.call('waiting', ['tenant:shop'])).value).toBe(4);
+    expect(await finishAll(fleet, 'finish', jobs)).toEqual(done(6));
+    // The plan's two jobs, and that of the script.
+    expect(journal.peak()).toBe(3);
+  });
+
   it('runs the next job of a tenant after one throws, hangs or is killed', async () => {
     const constants = { 'tenant-limits': { MAX_HOLD_MS: 5_000 } };
     await using fleet = await startFleet('tenant-limits', { options: SHORT_TTL, constants });

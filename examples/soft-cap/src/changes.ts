@@ -36,19 +36,28 @@ export async function start(context: SceneContext, limit: number, work: () => vo
   return () => ({ ...figures(phase, 0), answeredAfterMs, servedAfterMs: null });
 }
 
+const RAISES = {
+  code: (context: SceneContext, to: number) => ({ cause: 'the deployment', apply: () => deploy(context, to) }),
+  operator: ({ permits }: SceneContext, to: number) => ({
+    cause: `calling setLimit(${to})`,
+    apply: () => permits.setLimit(to),
+  }),
+  removal: ({ permits }: SceneContext) => ({ cause: 'calling removeLimit()', apply: () => permits.removeLimit() }),
+};
+
 export async function raise(
   context: SceneContext,
   from: number,
   to: number,
-  by: 'code' | 'operator',
+  by: keyof typeof RAISES,
 ): Promise<Measured> {
-  const { monitor, permits, output } = context;
+  const { monitor, output } = context;
   const phase = monitor.beginPhase(to);
-  await (by === 'code' ? deploy(context, to) : permits.setLimit(to));
+  const { cause, apply } = RAISES[by](context, to);
+  await apply();
   const answeredAfterMs = machineNow() - phase.beganAt;
   await recordHolders(context);
   const servedAfterMs = (await begun(phase, to - from)) - phase.beganAt;
-  const cause = by === 'code' ? 'the deployment' : `calling setLimit(${to})`;
   output.print(`   ${to - from} more queries began within ${good(ms(servedAfterMs))} of ${cause}.`);
   await observe(phase, from);
   return () => ({ ...figures(phase, from), answeredAfterMs, servedAfterMs });

@@ -19,7 +19,8 @@ redis-server or valkey-server from PATH, or a private copy unpacked into
 `;
 
 const NEXT = `The code to copy is in examples/soft-cap/src/tasks.ts: wrap the work in use().
-To change the limit, change it in the code. To override that: setLimit().`;
+To change the limit, change it in the code. setLimit() overrides that,
+until removeLimit().`;
 
 await runProgram({
   help: HELP,

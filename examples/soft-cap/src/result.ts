@@ -1,11 +1,11 @@
 /* The result of a run, as printed by `--json`. Times in ms. */
 
-/** From one deployment or `setLimit` to the next. */
+/** From one change, by a deployment or the operator, to the next. */
 export interface Change {
   /** 0: none was set. */
   from: number;
   to: number;
-  /** How long the deployment or `setLimit` took. */
+  /** How long the deployment or the operator's call took. */
   answeredAfterMs: number;
   /** How many held a permit right after. */
   holders: number;

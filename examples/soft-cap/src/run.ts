@@ -41,7 +41,7 @@ async function operate(context: SceneContext): Promise<Change[]> {
   measured.push(await start(context, 4, work));
   heading(
     '2  A deployment raises it to 10',
-    '   The first call with the new limit applies it for all workers.',
+    '   Calls that pass 10 go ahead of those that still wait with 4.',
   );
   measured.push(await raise(context, 4, 10, 'code'));
   heading(
@@ -51,7 +51,7 @@ async function operate(context: SceneContext): Promise<Change[]> {
   measured.push(await lower(context, 10, 3));
   heading(
     '4  A deployment passes 8',
-    "   The operator's limit stays: no deployment ends it in its first day.",
+    "   The operator's limit caps every caller, and no deployment ends it.",
   );
   measured.push(await deployInVain(context, 3, 8));
   heading(
@@ -59,12 +59,14 @@ async function operate(context: SceneContext): Promise<Change[]> {
     '   setLimit grants the new permits to waiters immediately, in FIFO order.',
   );
   measured.push(await raise(context, 3, 6, 'operator'));
+  heading('6  The operator removes the limit', "   The limit in the workers' code applies again, which is 8.");
+  measured.push(await raise(context, 6, 8, 'removal'));
   return measured.map((change) => change());
 }
 
 async function stop({ members, reports, timeline, permits, output }: SceneContext) {
   timeline.stop();
-  output.heading('6  The workers stop');
+  output.heading('7  The workers stop');
   const stopped = members.map(({ name }) => reports.until('stopped', name));
   for (const member of members) member.send({ do: 'stop' });
   const sent = (await Promise.all(stopped)).map(({ queries }) => queries);

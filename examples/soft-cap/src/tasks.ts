@@ -5,7 +5,7 @@ import { CAP } from './protocol.ts';
 const WAIT_MS = 60_000;
 
 export class Tasks {
-  /** The limit in the code. The next call applies a change, unless an operator's limit overrides it. */
+  /** The limit in the code. A change applies to the calls that pass it, unless an operator's limit overrides it. */
   limit = 1;
   private readonly database: string;
   private readonly holdfast: Holdfast;

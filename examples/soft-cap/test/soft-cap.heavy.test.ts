@@ -28,10 +28,11 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
       [10, 3],
       [3, 3],
       [3, 6],
+      [6, 8],
     ]);
     for (const change of result.changes) expectWithinLimit(change);
     expectDrained(result.changes[2] as Change);
-    expect(result.end).toEqual({ limit: 6, held: 0, waiting: 0 });
+    expect(result.end).toEqual({ limit: 8, held: 0, waiting: 0 });
     expectTimeline(result);
   });
 
@@ -51,7 +52,7 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
   }
 
   function expectTimeline({ timeline }: Result): void {
-    expect(new Set(timeline.map(({ limit }) => limit))).toEqual(new Set([4, 10, 3, 6]));
+    expect(new Set(timeline.map(({ limit }) => limit))).toEqual(new Set([4, 10, 3, 6, 8]));
     for (const { limit = 0, held, free, waiting } of timeline) {
       expect(free).toBe(Math.max(0, limit - held));
       expect(held + waiting).toBeLessThanOrEqual(24);
@@ -67,8 +68,9 @@ describe('the soft-cap example', { timeout: 120_000 }, () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(stdout).toMatch(/6 more queries began within [\d.,]+ ms of the deployment/);
     expect(stdout).toMatch(/3 more queries began within [\d.,]+ ms of calling setLimit\(6\)/);
+    expect(stdout).toMatch(/2 more queries began within [\d.,]+ ms of calling removeLimit\(\)/);
     expect(stdout).toMatch(/first waiter admitted when \d+ of \d+ had ended/);
-    expect(stdout).toContain('Redis: limit 6, 0 held, 0 waiting');
+    expect(stdout).toContain('Redis: limit 8, 0 held, 0 waiting');
     expect(stdout).not.toContain('\x1b');
     expect(stdout).not.toMatch(/se(\/|%2F)cr/);
     expect(longestLine(stdout)).toBeLessThanOrEqual(80);

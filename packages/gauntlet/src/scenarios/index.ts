@@ -10,6 +10,7 @@ import { connections } from './connections.ts';
 import { controls } from './controls.ts';
 import { deployments } from './deployments.ts';
 import { leader } from './leader.ts';
+import { limits } from './limits.ts';
 import { overload } from './overload.ts';
 import { probes } from './probes.ts';
 import { processes } from './processes.ts';
@@ -33,6 +34,7 @@ export const scenarios: readonly Scenario[] = [
   calm,
   processes,
   semaphores,
+  limits,
   deployments,
   blocked,
   connections,

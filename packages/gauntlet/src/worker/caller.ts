@@ -83,7 +83,7 @@ export async function callOnce(caller: Caller, name: string, patience?: Patience
   const id = caller.nextId();
   const permits = permitsOf(caller);
   const hold = await (patience === undefined
-    ? acquire(caller, { id, name, permits })
+    ? acquire(caller, { id, name, permits, limit: limitOf(caller) })
     : acquireImpatiently(caller, { id, name, permits }, patience));
   if (hold === undefined) return sleep(random.below(5));
   caller.held.set(id, { name, hold });
@@ -101,7 +101,11 @@ function permitsOf({ settings: { subject }, random }: Caller): number {
   return random.below(16) === 0 ? subject.limit : 1 + random.below(Math.ceil(subject.limit / 2));
 }
 
+const limitOf = ({ settings: { subject }, random }: Caller): number | undefined =>
+  subject.kind === 'semaphore' && subject.limits ? random.pick(subject.limits) : undefined;
+
 interface Request {
+  readonly limit?: number | undefined;
   readonly id: string;
   readonly name: string;
   readonly permits: number;
@@ -109,9 +113,9 @@ interface Request {
 
 async function acquire(caller: Caller, request: Request): Promise<Hold | undefined> {
   const { record, resource, version } = caller;
-  const { id, name, permits } = request;
+  const { id, name, permits, limit } = request;
   const mode = pickMode(caller);
-  record('ask', { id, name, mode, permits, version });
+  record('ask', { id, name, mode, permits, limit, version });
   if (mode === 'wait') resource.setWaiting(id, name, true);
   const calledAt = performance.now();
   try {
@@ -194,7 +198,7 @@ function confirmationMs(ttlMs: number): number {
 
 function sendRequest(
   caller: Caller,
-  { id, name, permits }: Request,
+  { id, name, permits, limit }: Request,
   mode: AcquireMode,
 ): Promise<Hold | undefined> {
   const { waitMs } = caller.settings;
@@ -209,7 +213,7 @@ function sendRequest(
   const endMs = { try: COMMAND_TIMEOUT_MS, short: shortest, abort: shortMs, wait: waitMs, both: waitMs }[
     mode
   ];
-  const call = () => caller.lockable.acquire(name, { permits, waitMs: waits, signal });
+  const call = () => caller.lockable.acquire(name, { permits, limit, waitMs: waits, signal });
   const acquiring = caller.pending.within(endMs + replicasMs + REPLY_GRACE_MS, `${mode} for ${name}`, call);
   if (caller.settings.ordered && mode === 'wait') void recordQueued(caller, id);
   return acquiring;

@@ -21,6 +21,8 @@ export interface Hold {
 
 export interface AcquireRequest {
   readonly permits: number;
+  /** Replaces the limit of a semaphore. */
+  readonly limit?: number | undefined;
   /** `undefined` = do not wait. */
   readonly waitMs: number | undefined;
   readonly signal: AbortSignal | undefined;
@@ -76,9 +78,9 @@ export function librarySemaphore(
   random: Random,
 ): Lockable {
   return {
-    async acquire(name, { permits, waitMs, signal }) {
+    async acquire(name, { permits, limit: own = limit, waitMs, signal }) {
       const options = mixed ? { slots: random.below(2) === 0, renew: random.below(8) > 0 } : { slots };
-      const semaphore = holdfast.semaphore(name, { ...settings, limit, ...options });
+      const semaphore = holdfast.semaphore(name, { ...settings, limit: own, ...options });
       const lease = await (waitMs === undefined
         ? semaphore.tryAcquire({ permits })
         : semaphore.acquire({ permits, waitMs, ...(signal && { signal }) }));
