@@ -37,12 +37,18 @@ export async function start(context: SceneContext, limit: number, work: () => vo
 }
 
 const RAISES = {
-  code: (context: SceneContext, to: number) => ({ cause: 'the deployment', apply: () => deploy(context, to) }),
+  code: (context: SceneContext, to: number) => ({
+    cause: 'the deployment',
+    apply: () => deploy(context, to),
+  }),
   operator: ({ permits }: SceneContext, to: number) => ({
     cause: `calling setLimit(${to})`,
     apply: () => permits.setLimit(to),
   }),
-  removal: ({ permits }: SceneContext) => ({ cause: 'calling removeLimit()', apply: () => permits.removeLimit() }),
+  removal: ({ permits }: SceneContext) => ({
+    cause: 'calling removeLimit()',
+    apply: () => permits.removeLimit(),
+  }),
 };
 
 export async function raise(

@@ -59,7 +59,10 @@ async function operate(context: SceneContext): Promise<Change[]> {
     '   setLimit grants the new permits to waiters immediately, in FIFO order.',
   );
   measured.push(await raise(context, 3, 6, 'operator'));
-  heading('6  The operator removes the limit', "   The limit in the workers' code applies again, which is 8.");
+  heading(
+    '6  The operator removes the limit',
+    "   The limit in the workers' code applies again, which is 8.",
+  );
   measured.push(await raise(context, 6, 8, 'removal'));
   return measured.map((change) => change());
 }

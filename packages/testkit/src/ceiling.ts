@@ -11,7 +11,7 @@ export interface LimitedCall {
   readonly from: number;
   /** The last time at which a server may have got one of its requests. */
   readonly to: number;
-  /** With `localTurns`, it may get a lease that is older than the call, and send nothing. */
+  /** With `localTurns`, it may be served without passing its limit to the server. */
   readonly takesTurns?: boolean;
   /** When its permits were certainly taken, including `to`. */
   readonly held?: Held | undefined;
@@ -59,7 +59,7 @@ export function* breachesOf(history: LimitHistory): Generator<Breach> {
     const alike = all.filter((one) => one.limit === limit);
     /** When the server granted the last of these leases. It then had all the others. */
     const lastGrantOf = (some: readonly Holder[]): Window => ({
-      from: highest(some.filter(({ takesTurns }) => !takesTurns).map(({ from }) => from)),
+      from: highest(some.map(({ from }) => from)),
       to: held.from,
     });
     const slotLimit = ownLimit(history, limit, lastGrantOf([holder]));

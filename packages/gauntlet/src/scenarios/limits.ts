@@ -29,7 +29,7 @@ const WORKLOAD = {
   waitMs: 30_000,
   holdMs: 30,
   longHolds: 0,
-} satisfies TrialPlan;
+} satisfies Partial<TrialPlan>;
 
 const OVERRIDE = "an operator's limit, and its removal";
 
@@ -77,7 +77,8 @@ async function run(what: string, testbed: Testbed, { full, seed }: Context): Pro
   const plan = {
     ...WORKLOAD,
     // Over a quorum, permits always have slots.
-    ...(isQuorum ? { bySlot: true } : { subject: { ...WORKLOAD.subject, mixed: true } }),
+    subject: isQuorum ? WORKLOAD.subject : ({ ...WORKLOAD.subject, mixed: true } as const),
+    bySlot: isQuorum || undefined,
     planned,
     customPlanned,
     customFaults: { [OVERRIDE]: operator(testbed.direct, overrides) },

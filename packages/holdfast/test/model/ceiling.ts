@@ -7,7 +7,8 @@ export const STALLED = 'waited for permits that every limit allows';
 
 type Limited = Attempt & { readonly wants: NonNullable<Attempt['wants']> };
 
-const limitedIn = ({ attempts }: History) => attempts.filter((one): one is Limited => one.wants !== undefined);
+const limitedIn = ({ attempts }: History) =>
+  attempts.filter((one): one is Limited => one.wants !== undefined);
 
 /** When a request that was sent at this time has certainly arrived. */
 function arrivedAt(history: History, sentAt: number): number {
@@ -69,11 +70,15 @@ function hasToBeServed(history: History, calls: readonly Limited[], call: Limite
   const fitsTotal = ({ wants }: Limited) => permitsOf(holds) + wants.permits <= total;
   const alike = ({ wants }: Limited) =>
     holds.filter((hold) => originOf(hold).attempt.wants?.limit === wants.limit);
-  const fitsOwn = (one: Limited, some: readonly Hold[]) => permitsOf(some) + one.wants.permits <= one.wants.limit;
+  const fitsOwn = (one: Limited, some: readonly Hold[]) =>
+    permitsOf(some) + one.wants.permits <= one.wants.limit;
   const isHeldBack = (one: Limited) =>
     one.wants.limit !== call.wants.limit &&
     fitsTotal(one) &&
-    !fitsOwn(one, alike(one).filter(({ to }) => at <= to));
+    !fitsOwn(
+      one,
+      alike(one).filter(({ to }) => at <= to),
+    );
 
   const ahead = waiters.filter((one) => one !== call && one.from < arrivedAt(history, call.from));
   if (!fitsTotal(call) || !fitsOwn(call, alike(call)) || !ahead.every(isHeldBack)) return false;

@@ -125,11 +125,7 @@ export class Believed {
   }
 
   /** Returns whether the claim fits. */
-  private checkCapacity(
-    { of, weight, fencingToken }: Claim,
-    others: readonly Hold[],
-    how = 'held',
-  ): boolean {
+  private checkCapacity({ of, weight, fencingToken }: Claim, others: readonly Hold[], how = 'held'): boolean {
     const claims = others.flatMap((other) => other.claims).filter((other) => other.of === of);
     const held = claims.reduce((sum, other) => sum + other.weight, weight);
     const capacity = this.capacityOf(of);

@@ -19,7 +19,9 @@ export class CeilingCheck {
   ) {}
 
   /** Returns a function for the call's outcome, which returns one for each time that its lease is seen valid. */
-  call(wants: Pick<LimitedCall, 'limit' | 'permits' | 'takesTurns'>): (lease: AnyLease | undefined) => () => void {
+  call(
+    wants: Pick<LimitedCall, 'limit' | 'permits' | 'takesTurns'>,
+  ): (lease: AnyLease | undefined) => () => void {
     const id = `#${this.calls.length}`;
     const call: { -readonly [K in keyof LimitedCall]: LimitedCall[K] } = {
       ...wants,
