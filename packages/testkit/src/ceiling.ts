@@ -66,7 +66,7 @@ export function* breachesOf(history: LimitHistory): Generator<Breach> {
     if (held.slots.some((slot) => slot >= slotLimit))
       yield [BREACHES.slot, `${format(holder)} has the slots ${held.slots}, and may have ${slotLimit}`];
     yield* excess(BREACHES.own, alike, ownLimit(history, limit, lastGrantOf(alike)));
-    yield* excess(BREACHES.total, all, totalLimit(history, lastGrantOf(all)));
+    yield* excess(BREACHES.total, all, totalLimit(history, lastGrantOf(all), all));
   }
 }
 
@@ -88,9 +88,10 @@ function ownLimit(history: LimitHistory, own: number, window: Window): number {
   return highest(overridesIn(history, window).map(under));
 }
 
-/** The most that all callers together may have had at some time in the window. */
-function totalLimit(history: LimitHistory, window: Window): number {
-  return highest(overridesIn(history, window).flatMap(({ limit }) => limit ?? latestLimits(history, window)));
+/** The most that all callers together may have had when the last of these holders was granted. */
+function totalLimit(history: LimitHistory, window: Window, holders: readonly Holder[]): number {
+  const latest = latestLimits(history, window, holders);
+  return highest(overridesIn(history, window).flatMap(({ limit }) => limit ?? latest));
 }
 
 const NO_OVERRIDE: Override = { limit: undefined, from: -Infinity, to: -Infinity };
@@ -104,10 +105,12 @@ export function overridesIn({ overrides }: Pick<LimitHistory, 'overrides'>, wind
 /**
  * The limits that may have been passed last at some time in the window. A call passes its limit for as long as
  * it waits. Before the first call, they are those that may come first.
+ * @param granted holders that the server had granted by that time
  */
-function latestLimits({ calls }: LimitHistory, window: Window): number[] {
+function latestLimits({ calls }: LimitHistory, window: Window, granted: readonly Holder[] = []): number[] {
   const heard = calls.filter(isHolder).filter(({ takesTurns }) => !takesTurns);
-  const replacedAt = highest(heard.filter(({ held }) => held.from < window.from).map(({ from }) => from));
+  const earlier = heard.filter((call) => call.held.from < window.from || granted.includes(call));
+  const replacedAt = highest(earlier.map(({ from }) => from));
   const firstHeardAt = -highest(heard.map(({ held }) => -held.from));
   const until = Math.max(window.to, firstHeardAt);
   return calls.filter(({ from, to }) => from <= until && to >= replacedAt).map(({ limit }) => limit);

@@ -65,31 +65,33 @@ function hasToBeServed(history: History, calls: readonly Limited[], call: Limite
   // An operator's limit changes who has the same limit.
   if (overrides.some((limit) => limit !== undefined)) return false;
 
-  const permitsOf = (some: readonly Hold[]) => some.reduce((sum, { permits }) => sum + permits, 0);
   const total = Math.min(...latestCalls(history, calls, at).map(({ wants }) => wants.limit));
-  const fitsTotal = ({ wants }: Limited) => permitsOf(holds) + wants.permits <= total;
-  const alike = ({ wants }: Limited) =>
-    holds.filter((hold) => originOf(hold).attempt.wants?.limit === wants.limit);
-  const fitsOwn = (one: Limited, some: readonly Hold[]) =>
-    permitsOf(some) + one.wants.permits <= one.wants.limit;
-  const isHeldBack = (one: Limited) =>
-    one.wants.limit !== call.wants.limit &&
-    fitsTotal(one) &&
-    !fitsOwn(
-      one,
-      alike(one).filter(({ to }) => at <= to),
-    );
+  const heldWith = (limit: number) => holds.filter((hold) => originOf(hold).attempt.wants?.limit === limit);
+  const isHeldBack = ({ limit, permits }: Limited['wants']) =>
+    permitsOf(holds) + permits <= total &&
+    permitsOf(heldWith(limit).filter(({ to }) => at <= to)) + permits > limit;
 
-  const ahead = waiters.filter((one) => one !== call && one.from < arrivedAt(history, call.from));
-  if (!fitsTotal(call) || !fitsOwn(call, alike(call)) || !ahead.every(isHeldBack)) return false;
-  const slots = holds.flatMap((hold) => hold.slots);
+  const { limit } = call.wants;
+  const upToCall = waiters
+    .filter(({ from }) => from < arrivedAt(history, call.from))
+    .map(({ wants }) => wants);
+  const others = upToCall.filter((wants) => wants.limit !== limit);
+  // Any waiter with the same limit may be served first.
+  const wanted = permitsOf(upToCall) - permitsOf(others);
+  const fits = permitsOf(holds) + wanted <= total && permitsOf(heldWith(limit)) + wanted <= limit;
+  if (!fits || !others.every(isHeldBack)) return false;
   if (!history.scenario.slots && history.topology !== 'quorum') return true;
+
   // The waiters ahead keep the slots below their limits. A quorum admits nobody while a slot is above the total.
-  const lowest = Math.max(0, ...ahead.map(({ wants }) => wants.limit));
-  const free = Math.min(total, call.wants.limit) - lowest - slots.filter((slot) => slot >= lowest).length;
+  const slots = holds.flatMap((hold) => hold.slots);
+  const lowest = Math.max(0, ...others.map((wants) => wants.limit));
+  const free = Math.min(total, limit) - lowest - slots.filter((slot) => slot >= lowest).length;
   const hasSlots = holds.every((hold) => hold.slots.length > 0);
-  return hasSlots && free >= call.wants.permits && slots.every((slot) => slot < total);
+  return hasSlots && free >= wanted && slots.every((slot) => slot < total);
 }
+
+const permitsOf = (some: readonly { readonly permits: number }[]) =>
+  some.reduce((sum, { permits }) => sum + permits, 0);
 
 /** The calls that may be the latest one at this time. One that keeps waiting does not become later by that. */
 function latestCalls(history: History, calls: readonly Limited[], at: number): Limited[] {

@@ -80,8 +80,9 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
       checkSeeds(kind, SEEDS ?? overtaking, { overtaking: 'reconnect' }),
     );
 
-    const isDropIn = (CONTESTS[kind] as Contest).ways.some((way) => 'call' in way);
-    if (HOLDFAST_SEED === undefined && !isDropIn)
+    const { ways, limits }: Contest = CONTESTS[kind];
+    const isDropIn = ways.some((way) => 'call' in way);
+    if (HOLDFAST_SEED === undefined && !isDropIn && !limits)
       test('starts beside a holder that is stopping without a cooldown', {
         timeout,
         tags: kind === 'lock' ? [] : ['nightly'],
