@@ -6,6 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { assertReplaceable } from '@holdfast/review/dist/report-file.js';
 import { findServer } from '@holdfast/testkit';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { formatViolation } from './check/violation.ts';
@@ -36,6 +37,15 @@ function parseSeed(text: string): number {
   return Number(text);
 }
 
+function parsePage(file: string): string {
+  try {
+    assertReplaceable(file);
+  } catch (error) {
+    throw new InvalidArgumentError(`It cannot be written: ${(error as Error).message}.`);
+  }
+  return file;
+}
+
 const program = new Command('gauntlet')
   .description('Inject process, network, server and clock faults, and check the resulting histories.')
   .option('--full', 'run every scenario at full length')
@@ -46,7 +56,7 @@ const program = new Command('gauntlet')
   )
   .option('--seed <n>', 'seed for the fault schedule (default: random)', parseSeed)
   .option('--json', 'print the results as JSON')
-  .option('--page <file>', 'write the results as Markdown')
+  .option('--page <file>', 'write the results as Markdown', parsePage)
   .option('--list', 'list the scenarios')
   .addHelpText('after', HELP_FOOTER)
   .showHelpAfterError('(run with --help for usage)')

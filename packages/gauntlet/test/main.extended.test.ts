@@ -1,7 +1,11 @@
 /** Tests only the command line; `npm run gauntlet` runs the scenarios. */
 import { spawnSync } from 'node:child_process';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { pageOf } from '../src/report/page.ts';
 
 const MAIN = fileURLToPath(new URL('../dist/main.js', import.meta.url));
 
@@ -22,6 +26,16 @@ describe('npm run gauntlet', () => {
     const { status, stdout } = gauntlet('--help');
     expect(status).toBe(0);
     expect(stdout).toMatch(/Exit codes: 0 passed, 1 violation, 2 usage error or no server, 3 inconclusive/);
+  });
+
+  it('accepts an earlier page or an empty file for --page, but no other file', () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-gauntlet-'));
+    const statusWith = (text: string) => {
+      writeFileSync(join(folder.path, 'page.md'), text);
+      return gauntlet('--list', '--page', join(folder.path, 'page.md')).status;
+    };
+    const run = { date: '', seed: 1, full: false, server: '', node: '', clients: [], cores: 1, tookMs: 1 };
+    expect([pageOf(run, []), '', '# Notes\n'].map(statusWith)).toEqual([0, 0, 2]);
   });
 
   it.each([

@@ -1,5 +1,5 @@
 /** The commands that measure the marketplace, with fixed results. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cleanup } from '@holdfast/example-common';
@@ -96,6 +96,17 @@ test('run --market puts the diagrams and the charts on one page', async () => {
   expect(JSON.parse(stdout)).toMatchObject({ steps: [{ id: '0' }], market: { cells: [{}, {}] } });
   expect(html).toContain('class="sequence"');
   expect(html).toContain('class="chart"');
+});
+
+test('--html replaces an earlier page, but no other file', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-lab-'));
+  const [page, source] = [join(folder.path, 'lab.html'), join(folder.path, 'lock.js')];
+  writeFileSync(source, 'lock();');
+  for (const args of [['market'], ['play', '0'], ['run', '0']]) {
+    await expect(run(...args, '--html', source)).rejects.toThrow('is not a report');
+    expect((await run(...args, '--html', page)).code).toBe(0);
+  }
+  expect(readFileSync(source, 'utf8')).toBe('lock();');
 });
 
 test.each([['market'], ['run', '0', '--market']])(

@@ -22,7 +22,7 @@ const LAYERS = [
   ['candidates'],
   ['files'],
   ['syntax'],
-  ['multimap', 'own-files', 'timeout', 'vocabulary'],
+  ['multimap', 'own-files', 'report-file', 'timeout', 'vocabulary'],
 ].flatMap((names, depth) => names.map((name) => ({ name, depth })));
 
 const layerOf = (module: string) => LAYERS.find(({ name }) => `${module}/`.startsWith(`${name}/`));

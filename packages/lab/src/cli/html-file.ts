@@ -3,16 +3,16 @@
  * a minute.
  */
 
-import { accessSync, constants, statSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { UsageError } from '@holdfast/example-common';
+import { assertReplaceable } from '@holdfast/review/dist/report-file.js';
 
 export function checkHtmlFile(file: string | undefined): void {
   if (file === undefined) return;
   try {
-    const there = statSync(file, { throwIfNoEntry: false });
-    if (there?.isDirectory()) throw new Error('it is a directory');
-    accessSync(there ? file : dirname(resolve(file)), constants.W_OK);
+    assertReplaceable(file);
+    accessSync(existsSync(file) ? file : dirname(resolve(file)), constants.W_OK);
   } catch (error) {
     throw new UsageError(`--html: ${file} cannot be written: ${(error as Error).message}.`, 2);
   }
