@@ -19,7 +19,10 @@ const FILE = fileURLToPath(new URL('../../packages/review/drawings.json', import
 await runToEnd(async (cleanup) => {
   const { label, connections } = await ownServer(cleanup);
   const drawings = {};
-  for (const [fault, { shown }] of Object.entries(RULES)) {
+  const wanted = Object.entries(RULES).flatMap(([fault, rule]) =>
+    [rule.shown, rule.variant?.shown ?? []].flat().map((shown) => [fault, shown]),
+  );
+  for (const [fault, shown] of wanted) {
     const scenario = steps
       .find(({ id }) => id === shown.step)
       ?.scenarios.find(({ name }) => name === shown.scenario);
@@ -28,7 +31,7 @@ await runToEnd(async (cleanup) => {
     if (found.shown === undefined) throw new Error(`“${shown.scenario}” has no failing interleaving`);
     const { about, orders, bad } = found;
     const svg = String(diagram(found, rowsOf(found, found.shown)));
-    drawings[fault] = { about, why: found.shown.why, orders, bad, svg };
+    drawings[`${fault}: ${shown.scenario}`] = { about, why: found.shown.why, orders, bad, svg };
   }
   const output = { server: label, style: STYLE, key: String(diagramLegend()), drawings };
   writeFileSync(FILE, `${JSON.stringify(output, null, 2)}\n`);

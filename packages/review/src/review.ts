@@ -22,7 +22,6 @@ import { handedOn } from './rules/handed-on.ts';
 import { withIgnoredOptions } from './rules/ignored-options.ts';
 import { judge, type Verdict } from './rules/judge.ts';
 import { judgeUnsentScripts, withCommandsJudgedByText } from './rules/judge-by-text.ts';
-import { withMisreadReply } from './rules/misread-reply.ts';
 import { Reach } from './rules/reach.ts';
 import type { Fn } from './syntax/code.ts';
 
@@ -84,7 +83,7 @@ export function review(project: Project, sources: readonly Source[], onUnit: () 
     (entry, keys) => interpreter.pathsInOutage(entry, keys),
     (fn, frames) => hasUncheckedCall(units, fn, frames),
     reach,
-  ).map((one) => withMisreadReply(withIgnoredOptions(one, candidates, sources), sources));
+  ).map((one) => withIgnoredOptions(one, candidates, sources));
   const verdicts = [
     ...withCommandsJudgedByText(judged, interpreter.callsWithoutClient),
     // An interpreter of their own, so that they do not count as sent.

@@ -13,6 +13,7 @@ import { groupBy } from './multimap.ts';
 import { review } from './review.ts';
 import { clientOf } from './rules/detect-client.ts';
 import type { Confidence } from './rules/fault.ts';
+import { wholeSemaphore } from './rules/fixes.ts';
 import { hasLiteral } from './rules/hold.ts';
 import type { Verdict } from './rules/judge.ts';
 import type { Violation } from './rules/rule.ts';
@@ -255,13 +256,20 @@ function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
 const CONTEXT_LINES = 1;
 
 function explained(
-  { file, line, fault, sure, key, verdict }: Found,
+  { file, line, fault, sure, key, verdict, isVariant }: Found,
   source: Source,
   project: readonly Source[],
   shown: string,
 ): DetailedFinding {
   const { text, language, context } = source;
-  const { title, why, fix } = RULES[fault];
+  const rule = RULES[fault];
+  const { title, why, fix: ofLock, shown: diagram } = { ...rule, ...(isVariant && rule.variant) };
+  const fix = (verdict.kind === 'lock' && ofLock) || wholeSemaphore;
+  // A deadline that the code enforces itself is not read, so the fix has to guess one.
+  const hasOwnDeadline =
+    verdict.expiry === undefined &&
+    (verdict.kind === 'semaphore' || verdict.violations.some((one) => one.fault === 'client-clock'));
+  const timeout = hasOwnDeadline ? 'no' : verdict.client ? 'yes' : verdict.timeout;
   const from = Math.max(1, line - CONTEXT_LINES);
   const code = text
     .split('\n')
@@ -278,10 +286,11 @@ function explained(
     why,
     fix: fix(
       verdict.client ?? clientOf(source, line, project),
-      ttlOf(verdict.expiry, verdict.client ? 'yes' : verdict.timeout, language),
-      verdict.kind,
+      ttlOf(verdict.expiry, timeout, language),
+      verdict.library,
     ),
     shown,
+    scenario: diagram.scenario,
     ...(context && { context }),
     code,
   };

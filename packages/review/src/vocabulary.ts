@@ -33,6 +33,9 @@ export const STARTS = /\b(start(ed)?|begin|connect(ed)?)\b/;
 export const STOPS = /\b(stop(ped)?|finish(ed)?|disconnect(ed)?)\b/;
 export const RENEW =
   /\b(renew|extend|prolong|heartbeat|keep ?alive|watch ?dog)|\b(refresh|touch|update)\b.*\b(lock|lease)/;
+/** The whole name of a function that can only mean the lock beside it: `release`, but not `releaseSeat`. */
+export const LOCK_OPERATION =
+  /^((try|do|redis|distributed|async|lock|mutex|lease|release|un|unlock|free|del|delete|remove|renew|extend|prolong|refresh)( |$))+$/;
 /** Maintenance code, which removes the locks of others on purpose. */
 export const FORCED =
   /\b(force|forcibly|reset|admin|break|sweep|purge|flush|stale|ghost|expired|stuck|orphan(ed)?)\b|\b(clear|clean|cleanup) (all|expired)\b/;

@@ -211,7 +211,7 @@ test.for([
   ['abort "busy"', 'blind-delete'],
   ['exit', 'blind-delete'],
   ['exit 1', 'blind-delete'],
-  ['warn "busy"', 'blind-delete,releases-others-lock'],
+  ['warn "busy"', 'blind-delete,releases-others-lock,two-holders'],
 ] as const)('a refused Ruby caller that runs `%s`: %s', async ([reaction, verdict]) => {
   const code = `def grab_lock
   $redis.set("lock:payout", SecureRandom.uuid, nx: true, ex: 60)

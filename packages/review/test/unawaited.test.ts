@@ -1,6 +1,5 @@
-/** A lock whose reply is not awaited admits everyone, so it gets no all-clear. */
+/** A lock whose reply is not awaited admits everyone, which is a finding. */
 import { expect, test, vi } from 'vitest';
-import { summary } from '../src/report/summary.ts';
 import { scanFiles, UNLOCK } from './project.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -60,17 +59,17 @@ test.for([
   js('if (!(await acquireLock(token))) return;', `async function acquireLock(token) { return !!${SET}; }`),
   python('', 'await '),
   csharp('ok == null'),
-])('a promise that is tested gets a note (%#)', async (files) => {
+])('a promise that is tested is a finding (%#)', async (files) => {
   const { inventory } = await scanFiles(files);
-  expect(inventory).toMatchObject([{ note: expect.stringContaining('not awaited') }]);
+  expect(inventory).toMatchObject([{ faults: ['two-holders'] }]);
 });
 
-test('a promise that is dropped gets no all-clear', async () => {
-  const done = await scanFiles({
+test('a promise that is dropped is a finding', async () => {
+  const { findings } = await scanFiles({
     'a.js': `export function acquireLock(token) { ${SET}; return token; }
 export function releaseLock(token) { return redis.eval(${UNLOCK}, 1, 'lock:job', token); }`,
   });
-  expect(summary(done)[0]).toContain('inconclusive');
+  expect(findings).toMatchObject([{ fault: 'two-holders' }]);
 });
 
 test.for([
@@ -91,13 +90,13 @@ test.for([
   python('', ''),
   csharp('!(await ok)'),
   csharp('!ok.Result'),
-])('a reply that is waited for gets none (%#)', async (files) => {
+])('a reply that is waited for is none (%#)', async (files) => {
   const { inventory } = await scanFiles(files);
   expect(inventory).toHaveLength(1);
-  expect(inventory[0]?.note ?? '').not.toContain('awaited');
+  expect(inventory[0]?.faults).toEqual([]);
 });
 
 test('a check for the wrong refusal is found after a call on several lines', async () => {
   const { inventory } = await scanFiles(js(`const ok = await ${SET};\nif (ok === false) return;`));
-  expect(inventory).toMatchObject([{ note: expect.stringContaining('replies with null') }]);
+  expect(inventory).toMatchObject([{ faults: ['two-holders'] }]);
 });

@@ -85,6 +85,47 @@ async function countThenAdd(actor: Actor): Promise<void> {
   await actor.send('ZREM', PERMITS, id);
 }
 
+async function getThenSet(actor: Actor): Promise<void> {
+  if ((await actor.send('GET', LOCK)) !== null) return;
+  await actor.send('SET', LOCK, actor.id(), 'PX', LEASE_MS);
+  await work(actor);
+}
+
+async function ignoreReply(actor: Actor): Promise<void> {
+  await take(actor);
+  await work(actor);
+}
+
+/** As in `try { return work() } finally { await release() }`. */
+async function releaseDuringWork(actor: Actor): Promise<void> {
+  const id = actor.id();
+  if ((await actor.send('SET', LOCK, id, 'NX', 'PX', LEASE_MS)) !== 'OK') return;
+  actor.enter();
+  await actor.send('EVAL', COMPARE_AND_DELETE, 1, LOCK, id);
+  await actor.send('INCR', 'done');
+  actor.leave();
+}
+
+/** The lock's value is its deadline, by the clock of its holder. */
+async function takeOverByClock(actor: Actor): Promise<void> {
+  const deadline = actor.now() + LEASE_MS;
+  if ((await actor.send('SETNX', LOCK, deadline)) === 0) {
+    if (Number(await actor.send('GET', LOCK)) >= actor.now()) return;
+    if (Number(await actor.send('GETSET', LOCK, deadline)) >= actor.now()) return;
+  }
+  await work(actor);
+}
+
+/** The transaction leaves the clock as the only fault. */
+async function pruneByClock(actor: ExploredActor): Promise<void> {
+  const [, , count] = await actor.transaction(() => [
+    ['ZREMRANGEBYSCORE', PERMITS, '-inf', actor.now() - LEASE_MS],
+    ['ZADD', PERMITS, actor.now(), actor.id()],
+    ['ZCARD', PERMITS],
+  ]);
+  if (Number(count) <= 1) await work(actor);
+}
+
 async function permitLeaked({ outcomes: { A, B }, read }: FinalState): Promise<string | undefined> {
   if (A?.is !== 'crashed' || B?.is !== 'done' || B.value !== 'not acquired') return undefined;
   return (await read('GET', PERMITS)) === '1' ? 'A crashed and leaked its permit' : undefined;
@@ -169,6 +210,45 @@ export const moreFaults: Step = {
       about: 'A and B both count the holders, see that the only permit is free, and add themselves.',
       shows: [PERMITS],
       actors: { A: countThenAdd, B: countThenAdd },
+      expects: 'bug',
+    },
+    {
+      name: 'GET and then SET',
+      about: 'A and B both find the lock free, and both set it.',
+      shows: [LOCK],
+      actors: { A: getThenSet, B: getThenSet },
+      expects: 'bug',
+    },
+    {
+      name: 'the reply is ignored',
+      about: 'A holds the lock. B is refused, but does not notice.',
+      shows: [LOCK],
+      actors: { A: workUnderLock, B: ignoreReply },
+      expects: 'bug',
+    },
+    {
+      name: 'the work is not awaited',
+      about: 'A starts its work, and releases the lock without waiting for the end. B acquires it.',
+      shows: [LOCK],
+      actors: { A: releaseDuringWork, B: workUnderLock },
+      expects: 'bug',
+    },
+    {
+      name: 'a fast clock takes over the lock',
+      about:
+        "The lock's value is its deadline. B's clock is ahead by more than the lease, so it takes A's lock.",
+      shows: [LOCK],
+      actors: { A: takeOverByClock, B: takeOverByClock },
+      clockAheadMs: { B: 2 * LEASE_MS },
+      expects: 'bug',
+    },
+    {
+      name: 'a fast clock prunes a permit',
+      about:
+        "A holds the only permit. B's clock is ahead by more than the timeout, so it removes A as expired.",
+      shows: [PERMITS],
+      actors: { A: pruneByClock, B: pruneByClock },
+      clockAheadMs: { B: 2 * LEASE_MS },
       expects: 'bug',
     },
   ],

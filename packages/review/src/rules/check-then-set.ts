@@ -4,6 +4,7 @@ import type { Path } from '../analysis/interpreter/interpreter.ts';
 import { type Acquire, type Event, isOneOf } from '../analysis/values/event.ts';
 import { identity, pattern } from '../analysis/values/value.ts';
 import { BUSY, LOCK, LOCKOUT, OFF, RELEASE, RENEW, words } from '../vocabulary.ts';
+import { isUnderLock } from './atomicity.ts';
 import { locationOf } from './location.ts';
 import { takesFirstFreeSlot } from './slots.ts';
 
@@ -121,13 +122,13 @@ function asAcquire(event: Event, at: number, events: readonly Event[]): Acquire 
   const isAtomic =
     swaps ||
     (event.atomic !== undefined &&
-      (event.atomic === check.atomic || before.some(({ what }) => what === 'watch')));
+      before.some((one) => one.what === 'watch' || (one.atomic === event.atomic && impliesFree(one))));
   return {
     ...event,
     what: 'acquire',
     got: 'yes',
     timeout: event.what === 'enter' ? 'no' : event.timeout,
-    racy: !isAtomic,
+    racy: !isAtomic && !isUnderLock(check, event, events),
   };
 }
 

@@ -1,9 +1,8 @@
 /** Classifies the deletes of a lock's key, for the rules about releases. */
-import { callStack, type Event } from '../analysis/values/event.ts';
 import { groupBy } from '../multimap.ts';
 import type { Access, Hold } from './hold.ts';
-import { locationId, locationOf } from './location.ts';
-import type { Lock } from './lock.ts';
+import { inCommonCaller, locationId, locationOf } from './location.ts';
+import type { Attempts, Lock } from './lock.ts';
 import { type Violation, violation } from './rule.ts';
 import { clocksOf, isClientClock } from './timeout.ts';
 
@@ -44,7 +43,7 @@ export function unguardedReleases(lock: Lock): Violation[] {
 }
 
 /** The deletes by a refused caller: each is a `releases-others-lock` or a `breaks-others-lock`. */
-export function deletesWhenRefused({ holds, won }: Lock): Violation[] {
+export function deletesWhenRefused({ holds, won }: Attempts): Violation[] {
   return groupBy(holds, ({ entry }) => entry).flatMap((context) => refusedDeletesIn(context, won));
 }
 
@@ -89,21 +88,4 @@ function refusedDeletesIn(holds: readonly Hold[], won: readonly Hold[]): Violati
         ];
       }),
   );
-}
-
-/** The call that leads to `target`, in the innermost function that also leads to `sibling`. */
-function inCommonCaller(sibling: Event, target: Event): Pick<Violation, 'file' | 'line'> {
-  const [one, other] = [callStack(sibling), callStack(target)];
-  let at = 0;
-  while (
-    other[at + 1] !== undefined &&
-    (one[at + 1]?.scope === other[at + 1]?.scope || other[at + 1]?.scope.fn.name === '')
-  )
-    at++;
-  const frame = other[at];
-  const { file, line } =
-    frame === undefined || frame.scope.unit.language === 'lua'
-      ? locationOf(target)
-      : { file: frame.scope.unit.path, line: frame.line };
-  return { file, line };
 }

@@ -3,7 +3,8 @@ import { proximity } from '../analysis/symbols/symbols.ts';
 import type { Source } from '../files/load.ts';
 import type { Language } from '../syntax/code.ts';
 import { REDIS } from '../vocabulary.ts';
-import { CLIENTS, type Client, inKotlin } from './clients.ts';
+import { CLIENTS, type Client, inKotlin, withAwait } from './clients.ts';
+import { ASYNC_PYTHON_CLIENT } from './unawaited.ts';
 
 type Signs = readonly (readonly [Client, RegExp])[];
 
@@ -30,7 +31,10 @@ const JAVASCRIPT_CALLS: Signs = [
 const OLD_NODE_REDIS = /\.set\(.{0,200}(?<!condition:) ['"](NX|nx)['"]|\.setnx\(/;
 
 /** A call that a storage wrapper is unlikely to have. */
-const CLIENT_CALL = /\bclient\.|[.>](setnx|p?setex|getset|p?expire|eval|evalsha)\(|['"]nx['"]|\bnx[=:]/i;
+const CLIENT_CALL =
+  /\bclient\.|[.>](setnx|p?setex|getset|p?expire|eval|evalsha|[zs]add|zrem\w*)\(|['"]nx['"]|\bnx[=:]/i;
+
+const AWAITS_COMMAND = /\bawait [\w.]+\.(set|setnx|delete|p?expire|eval|incr|[zs]add|hset)\(/;
 
 const JVM: Signs = [
   [CLIENTS.spring, /opsForValue|boundValueOps/],
@@ -125,7 +129,17 @@ export function clientOf(source: Source, line: number, project: readonly Source[
   if (callsWrapper(source, code)) return CLIENTS.wrapper;
   const client = cacheOf(source, code, project) ?? namedClient(source, project);
   if (source.language === 'kotlin') return inKotlin(client);
+  if (client === CLIENTS.redisPy && isAsync(source, line)) return withAwait(client);
   return client === CLIENTS.nodeRedis && OLD_NODE_REDIS.test(source.text) ? CLIENTS.ioredis : client;
+}
+
+/** The function at this line is `async`, and the file awaits a command or imports an asynchronous client. */
+function isAsync({ text }: Source, line: number): boolean {
+  const header = text
+    .split('\n')
+    .slice(0, line)
+    .findLast((one) => /^\s*(async )?def /.test(one));
+  return /\basync def /.test(header ?? '') && (ASYNC_PYTHON_CLIENT.test(text) || AWAITS_COMMAND.test(text));
 }
 
 function namedClient(source: Source, project: readonly Source[]): Client {

@@ -13,6 +13,8 @@ export const FAULTS = [
   'blind-renew',
   'semaphore-leak',
   'count-then-add',
+  'two-holders',
+  'released-early',
 ] as const;
 
 export type Fault = (typeof FAULTS)[number];

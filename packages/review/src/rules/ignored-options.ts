@@ -1,8 +1,8 @@
 /**
  * node-redis drops SET options in another client's syntax without an error, and sends a plain SET.
  *
- * It ignores options in lower case, and since version 4 also positional ones. An ignored expiry is a `no-
- * expiry` finding, and an ignored `NX` is a note.
+ * It ignores options in lower case, and since version 4 also positional ones. An ignored expiry is a
+ * `no-expiry` finding, and an ignored `NX` is `two-holders`.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -12,6 +12,7 @@ import type { Call, Code, SpelledCommand } from '../syntax/code.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { CLIENTS } from './clients.ts';
 import { importedClients, importsModule } from './detect-client.ts';
+import type { Fault } from './fault.ts';
 import type { Verdict } from './judge.ts';
 
 const NX = /^nx$/i;
@@ -34,12 +35,20 @@ export function withIgnoredOptions(
     const source = project.find(({ path }) => path === sent?.file);
     const ignored = sent && source ? ignoredOptions(sent.call, source, project) : [];
     if (ignored.length === 0) continue;
-    const effect = ignored.some((one) => NX.test(one)) ? ', so every contender acquires the lock' : '';
-    const note = `node-redis ignores ${ignored.join(' and ')} in this form${effect}; it expects { NX: true, PX: ms }`;
-    const noted = { ...verdict, note, client: CLIENTS.nodeRedis };
-    if (!ignored.some((one) => EXPIRY.test(one))) return noted;
-    const endless = { fault: 'no-expiry', file, line, key: verdict.key } as const;
-    return { ...noted, timeout: 'no', violations: [endless, ...verdict.violations] };
+    const note = `node-redis ignores ${ignored.join(' and ')} in this form; it expects { NX: true, PX: ms }`;
+    const isEndless = ignored.some((one) => EXPIRY.test(one));
+    const faults: Fault[] = isEndless ? ['no-expiry'] : [];
+    if (ignored.some((one) => NX.test(one))) faults.push('two-holders');
+    return {
+      ...verdict,
+      note,
+      client: CLIENTS.nodeRedis,
+      timeout: isEndless ? 'no' : verdict.timeout,
+      violations: [
+        ...faults.map((fault) => ({ fault, file, line, key: verdict.key })),
+        ...verdict.violations,
+      ],
+    };
   }
   return verdict;
 }

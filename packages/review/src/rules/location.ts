@@ -101,6 +101,38 @@ export function framesOf(event: Event): string[] {
     .map(({ scope, line }) => `${scope.unit.path}:${line}`);
 }
 
+/** The call that leads to `target`, in the innermost function that also leads to `sibling`. */
+export function inCommonCaller(sibling: Event, target: Event): Pick<Location, 'file' | 'line'> {
+  const [one, other] = [callStack(sibling), callStack(target)];
+  let at = 0;
+  while (
+    other[at + 1] !== undefined &&
+    (one[at + 1]?.scope === other[at + 1]?.scope || other[at + 1]?.scope.fn.name === '')
+  )
+    at++;
+  const frame = other[at];
+  const { file, line } =
+    frame === undefined || frame.scope.unit.language === 'lua'
+      ? locationOf(target)
+      : { file: frame.scope.unit.path, line: frame.line };
+  return { file, line };
+}
+
+/** Leaves out what was seen in a helper without its callers, if it was also seen with them. */
+export function outermost<Item>(
+  items: readonly Item[],
+  about: (item: Item) => readonly [entry: Fn, Event],
+): Item[] {
+  const helpers = new Set(
+    items
+      .map(about)
+      .flatMap(([entry, event]) =>
+        callStack(event).flatMap(({ scope }) => (scope.fn === entry ? [] : scope.fn)),
+      ),
+  );
+  return items.filter((item) => !helpers.has(about(item)[0]));
+}
+
 /** The names of the functions on the event's call stack, as words. */
 export function callersOf(event: Event): string {
   return words(...callStack(event).map(({ scope }) => enclosing(scope).fn.name));

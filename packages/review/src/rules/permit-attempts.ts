@@ -35,7 +35,7 @@ export function attemptsOf(
   });
   const perEntry = entries.map(({ paths, event }) => {
     const holdAt = (path: Path, at: number, acquire: Acquire): Hold[] =>
-      holdsOf({ ...path, events: [acquire, ...untilReleased(path.events.slice(at + 1), event.key, change)] });
+      holdsOf({ ...path, events: [acquire, ...asReleases(path.events.slice(at), acquire, change)] });
     const answered = paths.flatMap((path) => {
       const decision = decisionOn(path.events, event, change);
       return decision
@@ -84,7 +84,9 @@ function decisionOn(
   // A rate limit in another branch may use a counter's key.
   if (taken?.how === 'scores' && change.how === 'counter') return undefined;
   if (taken !== undefined) return { event: taken, got: refusalAfter(taken, own) ? 'no' : 'yes' };
-  const check = own.findLast((event) => event.what === (change.how === 'permits' ? 'absent' : 'limit'));
+  const checks = own.filter((event) => event.what === (change.how === 'permits' ? 'absent' : 'limit'));
+  // A release may compare the count with 0.
+  const check = checks.findLast((event) => !('withZero' in event && event.withZero)) ?? checks.at(-1);
   if (check === undefined || check.failed) return undefined;
   const onlyChecks = what === 'limit';
   if (check.what !== 'limit' || check.above === undefined || refuses(check, change))
@@ -92,11 +94,23 @@ function decisionOn(
   return onlyChecks ? { event: check, got: 'yes' } : undefined;
 }
 
-/** Turns the return of the permit into a release, and drops later events on its key and the acquires of locks. */
-function untilReleased(events: readonly Event[], key: string, change: Change): Event[] {
-  const end = events.findIndex((event) => event.key === key && isChange(event) && undoes(event, change));
+/**
+ * Takes the events from the attempt on. Turns the return of the permit into a release, and drops later events
+ * on its key and the acquires of locks. A counter or a list does not know its holders, so returning a permit to
+ * it is like deleting a lock, unless a refused caller only undoes its own change.
+ */
+function asReleases([attempt, ...events]: readonly Event[], { key, got }: Acquire, change: Change): Event[] {
+  const returns = events.filter(isChange).filter((event) => event.key === key && undoes(event, change));
+  const rollback = got === 'no' && attempt && isChange(attempt) ? returns.shift() : undefined;
+  const isAnonymous = change.how === 'counter' || change.how === 'permits';
+  const last = returns[0] ?? rollback;
+  const end = last ? events.indexOf(last) : events.length;
   return events.flatMap((event, at): Event[] => {
-    if (at === end) return [{ ...event, what: 'release' }];
-    return event.what === 'acquire' || (end >= 0 && at > end && event.key === key) ? [] : [event];
+    if (event === rollback) return [{ ...rollback, what: 'release' }];
+    if (event === last) return [isAnonymous ? { ...last, what: 'delete' } : { ...last, what: 'release' }];
+    // `if (count > 0) decrement()` finds nothing to return.
+    if (event.what === 'limit' && event.withZero && event.above === false)
+      return [{ ...event, what: 'absent' }];
+    return event.what === 'acquire' || (at > end && event.key === key) ? [] : [event];
   });
 }

@@ -1,5 +1,6 @@
 /** How the permits of a semaphore expire. The cleanup of a rate limit beside a counter does not count. */
 
+import type { Path } from '../analysis/interpreter/interpreter.ts';
 import { type Event, isOneOf } from '../analysis/values/event.ts';
 import { contains } from '../analysis/values/value.ts';
 import { onKeyOf, type Site } from './classify-permits.ts';
@@ -9,6 +10,22 @@ import { type Change, isChange, isLimitOn, type Use } from './permit-use.ts';
 import { isClientClock } from './timeout.ts';
 
 export const isCleanup = ({ what }: Event): boolean => what === 'clock' || what === 'clean';
+
+/**
+ * Keeps the checks of a holder's age only if the holders are then removed or counted, as opposed to listed in a
+ * status report. Takes the paths of one entry point.
+ */
+export function withSweeps(paths: readonly Path[]): readonly Path[] {
+  const isAge = (event: Event): boolean => event.what === 'clock' && event.ofItem === true;
+  const decides = (check: Event, at: number, events: readonly Event[]): boolean =>
+    isAge(check) &&
+    events.slice(at).some(({ what, key }) => key === check.key && isOneOf(what, 'leave', 'limit', 'enter'));
+  const sweeps = new Set(paths.flatMap(({ events }) => events.filter(decides)).map(locationId));
+  return paths.map((path) => ({
+    ...path,
+    events: path.events.filter((event) => !isAge(event) || sweeps.has(locationId(event))),
+  }));
+}
 
 /** The events of all entry points that reach the site. */
 const contextOf = (site: Site): Event[] => [...new Set(site.map((use) => use.context))].flat();

@@ -1,13 +1,11 @@
-/** Code that goes on although the lock was refused. No fault names that, so the lock gets a note. */
+/** Code that goes on although the lock was refused. */
 import { groupBy } from '../multimap.ts';
 import { type Hold, releases } from './hold.ts';
-
-export const REFUSAL_NOTE = 'the work seems to run even if the lock is refused; check how the reply is used';
 
 const ASSERTION = /^(assert|check(state|argument|notnull)?$|require|ensure|invariant|istrue|abort|throw)/i;
 
 /** It takes the lock over, or passes the reply to a call that is meant to throw. */
-function handlesRefusal({ got, overwritten, clocks, calls }: Hold): boolean {
+export function handlesRefusal({ got, overwritten, clocks, calls }: Hold): boolean {
   return got === 'no' && (overwritten || clocks.length > 0 || calls.some(isAssertion));
 }
 
@@ -48,4 +46,19 @@ export function swallowsRefusal(all: readonly Hold[]): boolean {
     );
     return work.length > 0 && work.every((one) => caught.some(({ works }) => works.has(one)));
   });
+}
+
+/** Whether the code behaves differently when the acquire fails. */
+export function differ(won: readonly Hold[], refused: readonly Hold[]): boolean {
+  const behaviours = (holds: readonly Hold[]): Set<string> =>
+    new Set(
+      holds
+        .filter(({ failed }) => !failed)
+        .map(
+          (hold) =>
+            `${hold.ends} ${hold.result} ${hold.returnsTruthy} ${hold.waits} ${hold.deletes.length} ${[...hold.works].join()}`,
+        ),
+    );
+  const [yes, no] = [behaviours(won), behaviours(refused)];
+  return yes.size !== no.size || [...yes].some((one) => !no.has(one));
 }

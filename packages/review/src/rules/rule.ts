@@ -7,12 +7,18 @@ import type { Lock } from './lock.ts';
 import type { Semaphore } from './semaphore.ts';
 import type { Ttl } from './ttl.ts';
 
-export interface Rule {
+interface Explanation {
   readonly title: string;
   readonly why: string;
-  readonly fix: (client: Client, ttl: Ttl, kind: 'lock' | 'semaphore') => string;
+  /** For a lock. A semaphore has one fix for all its faults. `library`: the lock is not hand-written. */
+  readonly fix?: (client: Client, ttl: Ttl, library?: string) => string;
   /** The lab scenario that its diagram shows. */
   readonly shown: { readonly step: string; readonly scenario: string };
+}
+
+export interface Rule extends Explanation {
+  /** What differs for another form of the same fault, in the violations that ask for it. */
+  readonly variant?: Partial<Explanation>;
   /** The bug does harm only if the lock expires, because otherwise it cannot change hands while it is held. */
   readonly needsExpiry?: true;
   readonly checkLock?: (lock: Lock) => Violation[];
@@ -30,6 +36,8 @@ export interface Violation {
   readonly isUntraced?: boolean;
   /** Inferred from names or from a comparison of paths, so never `certain`. */
   readonly inferred?: boolean;
+  /** It is explained by the rule's `variant`. */
+  readonly isVariant?: boolean;
   /** The client's call in a forwarder, where a comment also silences it. */
   readonly forwardedAt?: Pick<Violation, 'file' | 'line'> | undefined;
 }

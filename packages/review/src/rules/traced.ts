@@ -4,7 +4,7 @@
  */
 import { callStack, type Event } from '../analysis/values/event.ts';
 import { pattern } from '../analysis/values/value.ts';
-import { words } from '../vocabulary.ts';
+import { LOCK_OPERATION, words } from '../vocabulary.ts';
 import { type Hold, releases, sameKey } from './hold.ts';
 import { locationId, locationOf } from './location.ts';
 import type { Lock } from './lock.ts';
@@ -58,10 +58,6 @@ function isTiedByName(event: Event, lock: Lock): boolean {
     !lock.holds.some((hold) => here({ ...hold, expires: [...hold.expires, ...hold.rewrites] }).length > 0)
   );
 }
-
-/** The whole name of a function that can only mean the lock beside it: `release`, but not `releaseSeat`. */
-const LOCK_OPERATION =
-  /^((try|do|redis|distributed|async|lock|mutex|lease|release|un|unlock|free|del|delete|remove|renew|extend|prolong|refresh)( |$))+$/;
 
 /** Whether a command in another function has the same key. Two parameters or fields may only share a name. */
 function hasKeyOf({ acquire, keys }: Lock, event: Event): boolean {

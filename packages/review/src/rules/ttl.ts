@@ -11,10 +11,13 @@ export interface Ttl {
   readonly seconds: string;
   /** A value of the language's own type for durations. */
   readonly duration: string;
+  /** The number is not from the reviewed code. */
+  readonly isGuess?: boolean;
 }
 
 /** For a lock that has no expiry yet. */
 const DEFAULT: Expiry = { amount: '30000', unit: 'ms' };
+const UNREAD: Expiry = { amount: '', unit: 's' };
 /**
  * Names, numbers, calls and arithmetic. A quotient is left out, since the call that rounded it is not known.
  */
@@ -24,8 +27,11 @@ const INTERNAL_NAME = /\w \w|^(clock|random|value)$/;
 
 /** An expiry that could not be read becomes the placeholder `ttl`, never a number of our own. */
 export function ttlOf(expiry: Expiry | undefined, timeout: Timeout, language: Language): Ttl {
-  const { amount: given, unit } =
-    (timeout === 'no' ? undefined : expiry) ?? (timeout === 'yes' ? { amount: '', unit: 's' } : DEFAULT);
+  const chosen = (timeout === 'no' ? undefined : expiry) ?? (timeout === 'yes' ? UNREAD : DEFAULT);
+  return { ...inAllForms(chosen, language), isGuess: chosen === DEFAULT };
+}
+
+function inAllForms({ amount: given, unit }: Expiry, language: Language): Ttl {
   const amount = inLanguage(EXPRESSION.test(given) && !INTERNAL_NAME.test(given) ? given : 'ttl', language);
   const isNumber = /^\d+$/.test(amount);
   const term = /[ *+-]/.test(amount.replace(/\(.*\)/, '')) ? `(${amount})` : amount;

@@ -38,7 +38,12 @@ export interface SpelledCommand {
 }
 
 export type Code =
-  | (Node & { readonly is: 'constant'; readonly value: string | number | boolean | null })
+  | (Node & {
+      readonly is: 'constant';
+      readonly value: string | number | boolean | null;
+      /** JavaScript's `undefined`, whose value here is `null`. */
+      readonly isUndefined?: true;
+    })
   | (Node & { readonly is: 'name'; readonly name: string })
   | (Node & { readonly is: 'self' })
   | (Node & { readonly is: 'member'; readonly of: Code; readonly name: string })
@@ -53,8 +58,17 @@ export type Code =
       readonly makes?: boolean;
       /** Set by `markSpelledCommands`, once all files are parsed. */
       spells?: SpelledCommand;
+      /** Set by the interpreter once it has found the function that is called. */
+      callee?: 'async' | 'plain';
     })
-  | (Node & { readonly is: 'binary'; readonly op: string; readonly left: Code; readonly right: Code })
+  | (Node & {
+      readonly is: 'binary';
+      readonly op: string;
+      readonly left: Code;
+      readonly right: Code;
+      /** It is written `===` or `!==`. */
+      readonly isStrict?: true;
+    })
   | (Node & { readonly is: 'not'; readonly value: Code })
   | (Node & {
       readonly is: 'assign';
@@ -118,6 +132,8 @@ export interface Fn {
   readonly line: number;
   readonly owner?: Class;
   readonly unit: Unit;
+  /** It is declared `async` (JavaScript, Python). */
+  readonly isAsync?: boolean;
   /** Decorators and annotations: `@contextmanager`, `@Scheduled`. */
   readonly decorators: readonly string[];
   /** The same as expressions, in Python and JavaScript, where a decorator is a function that may take a lock. */
@@ -168,6 +184,7 @@ export type Language =
 export interface Unit {
   readonly path: string;
   readonly language: Language;
+  readonly text: string;
   readonly constants: Map<string, Code>;
   readonly functions: Fn[];
   /** Named functions that are declared inside other functions. */
@@ -186,6 +203,8 @@ export interface Unit {
 }
 
 export type Call = Extract<Code, { is: 'call' }>;
+
+export const isJavaScript = (language: Language): boolean => isJsOrTs(language) || language === 'tsx';
 
 /** JavaScript or TypeScript, but not TSX. */
 export const isJsOrTs = (language: Language): boolean =>

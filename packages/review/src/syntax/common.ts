@@ -87,7 +87,7 @@ const OPERATOR_ALIASES: Readonly<Record<string, string>> = {
 export function binary(left: Code, op: string, right: Code, line: number): Code {
   const same = OPERATOR_ALIASES[op] ?? op;
   if (same === '+') return { is: 'text', parts: [left, right], line };
-  return { is: 'binary', op: same, left, right, line };
+  return { is: 'binary', op: same, left, right, line, ...(/^[!=]==$/.test(op) && { isStrict: true }) };
 }
 
 const binaryRule: Rule = (tree, reader) =>
@@ -188,7 +188,6 @@ export function forRule(first: string, condition: string, after: string): Rule {
 
 /** A for-each loop, with an unknown number of iterations. */
 export function each(over: Code, target: Code, body: Code, line: number): Code {
-  const element: Code = { is: 'index', of: over, index: { is: 'name', name: 'each item', line }, line };
   return {
     is: 'loop',
     ...(over.is === 'name' && { over: over.name }),
@@ -196,11 +195,17 @@ export function each(over: Code, target: Code, body: Code, line: number): Code {
     test: { is: 'name', name: `more items ${line}`, line },
     body: {
       is: 'block',
-      items: [{ is: 'assign', declares: true, target, value: element, line }, body],
+      items: [assignItem(over, target, line), body],
       line,
     },
     line,
   };
+}
+
+/** Gives the variable of a loop an item that stands for all. */
+export function assignItem(over: Code, target: Code, line: number): Code {
+  const value: Code = { is: 'index', of: over, index: { is: 'name', name: 'each item', line }, line };
+  return { is: 'assign', declares: true, target, value, line };
 }
 
 const returnRule: Rule = (tree, reader) => {

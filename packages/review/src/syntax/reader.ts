@@ -11,6 +11,7 @@ interface NewFunction {
   readonly line: number;
   readonly parameters: readonly Parameter[];
   readonly body: Tree | undefined;
+  readonly isAsync?: boolean;
   readonly decorators?: readonly string[];
   readonly decoratedBy?: readonly Code[];
   /** Marks a constructor, whose assignments initialise the fields. */
@@ -24,7 +25,6 @@ const SPREAD =
 
 export class Reader {
   readonly unit: Unit;
-  readonly #source: string;
   readonly #rules: Rules;
   #owner: Class | undefined;
   /** The receiver's name, in languages where a method chooses it. */
@@ -33,11 +33,11 @@ export class Reader {
   results: readonly string[] = [];
 
   constructor(path: string, language: Language, source: string, rules: Rules) {
-    this.#source = source;
     this.#rules = rules;
     this.unit = {
       path,
       language,
+      text: source,
       constants: new Map(),
       functions: [],
       nested: [],
@@ -59,7 +59,7 @@ export class Reader {
   }
 
   text(tree: Tree | undefined): string {
-    return tree === undefined ? '' : this.#source.slice(tree.start, tree.end);
+    return tree === undefined ? '' : this.unit.text.slice(tree.start, tree.end);
   }
 
   /** A node type without a rule becomes the sequence of its children. */
@@ -92,12 +92,13 @@ export class Reader {
     const body = this.code(declared.body);
     this.#depth--;
     this.#owner = outer;
-    const { name, line, parameters, decorators = [], decoratedBy = [] } = declared;
+    const { name, line, parameters, isAsync = false, decorators = [], decoratedBy = [] } = declared;
     const fn: Fn = {
       name,
       line,
       parameters,
       body,
+      isAsync,
       decorators,
       decoratedBy,
       unit: this.unit,

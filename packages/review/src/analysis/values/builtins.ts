@@ -5,7 +5,9 @@ import { winnerOf } from './deadline.ts';
 import { withAmount } from './expiry-amount.ts';
 import {
   type Arg,
+  collectionOf,
   contains,
+  converted,
   identity,
   isExternalObject,
   lengthOf,
@@ -93,6 +95,8 @@ function newCollection(name: string, of: Value | undefined, args: readonly Arg[]
 function scalarResult(name: string, of: Value | undefined, values: readonly Value[]): Value | undefined {
   if (RANDOM.test(qualified(name, of)) && !values.some((one) => one.is === 'function'))
     return { is: 'random' };
+  // `time.Since(start)` in Go
+  if (name === 'Since' && collectionOf(values[0])) return { is: 'text', parts: [{ is: 'clock' }, ...values] };
   const time = timeOf(name, of, values);
   if (time !== undefined) return time;
   // `queue.add('job', { … })` is not arithmetic.
@@ -100,7 +104,9 @@ function scalarResult(name: string, of: Value | undefined, values: readonly Valu
   const formatted = format(name, of, values);
   if (formatted !== undefined) return formatted;
   const lowerName = name.replace(/Async$/, '').toLowerCase();
-  return CONVERSIONS.has(lowerName) ? converted(of, values) : derived(name, of, values);
+  if (!CONVERSIONS.has(lowerName)) return derived(name, of, values);
+  const operand = operandOf(of, values);
+  return operand && converted(operand);
 }
 
 const DURATION_FACTORY = /^(of|from)(nanos|millis|milliseconds|seconds|minutes|hours|days)$/i;
@@ -143,8 +149,8 @@ const clockUnless = (of: Value | undefined): Value => (of?.is === 'server clock'
 
 const CLASS_OR_STANDARD_MODULE = /(^|\.)[A-Z]\w*$|^(strconv|strings|json|math|fmt|redis)$/;
 
-/** Converts the receiver or the first argument: `String.valueOf(x)`, `x.toString()`. */
-function converted(of: Value | undefined, values: readonly Value[]): Value | undefined {
+/** What a conversion applies to, the receiver or the first argument: `String.valueOf(x)`, `x.toString()`. */
+function operandOf(of: Value | undefined, values: readonly Value[]): Value | undefined {
   const given = values.find((one) => plain(one).is !== 'constant') ?? values[0];
   if (of === undefined) return given;
   if (of.is === 'unknown')

@@ -4,7 +4,9 @@ import { filled } from './builtins.ts';
 import { amountAfter, derivedFrom, withAmount } from './expiry-amount.ts';
 import { withOrigin } from './expiry-origin.ts';
 import {
+  collectionOf,
   contains,
+  converted,
   FALSE,
   identity,
   isExternalObject,
@@ -15,6 +17,7 @@ import {
   text,
   unknown,
   type Value,
+  withCollectionOf,
 } from './value.ts';
 
 export function entry(value: Value, name: string): Value | undefined {
@@ -32,13 +35,13 @@ export function memberOf(of: Value, name: string): Value {
   if (/^Boolean\.(TRUE|FALSE)$/.test(whole)) return whole === 'Boolean.TRUE' ? TRUE : FALSE;
   if (of.is === 'unknown')
     return withOrigin(
-      withAmount(unknown(whole), UNIT.test(whole) ? 'positive' : undefined),
+      withAmount(withCollectionOf(unknown(whole), of), UNIT.test(whole) ? 'positive' : undefined),
       of.origin === 'setting' ? 'setting' : undefined,
     );
   if (of.is === 'object' || of.is === 'instance' || of.is === 'list' || of.is === 'function')
     return unknown(name);
   if (of.is === 'constant') return withAmount(unknown(`${identity(of)}.${name}`), amountAfter(name, of, []));
-  return isExternalObject(of) ? unknown(`${identity(of).replace(/[{}]/g, '')}.${name}`) : of;
+  return isExternalObject(of) ? unknown(`${identity(of).replace(/[{}]/g, '')}.${name}`) : converted(of);
 }
 
 export function part(of: Value = NULL, index: Value = NULL): Value {
@@ -48,9 +51,9 @@ export function part(of: Value = NULL, index: Value = NULL): Value {
   if (of.is === 'list') return of.items.at(-1) ?? unknown('item');
   if (of.is === 'object') return entry(of, String(at)) ?? unknown(identity(of));
   if (of.is === 'answer') return at === 1 ? of.error : of.value;
-  if (of.is === 'unknown') return unknown(`${of.name}[${identity(index)}]`);
+  if (of.is === 'unknown') return withCollectionOf(unknown(`${of.name}[${identity(index)}]`), of);
   if (of.is === 'constant' && of.value !== null) return unknown(identity(of));
-  return of;
+  return converted(of);
 }
 
 /** Concatenation or addition. A time plus a number is a time. */
@@ -69,7 +72,7 @@ export function joined(parts: readonly Value[]): Value {
   )
     return { ...first, added: (first.added ?? 0) + step.value };
   if (!isText && special[0] !== undefined)
-    return special.length === 1 ? special[0] : { is: 'text', parts: values };
+    return special.length === 1 && !isAge(values) ? special[0] : { is: 'text', parts: values };
   const numbers = values.map((one) =>
     one.is === 'constant' && typeof one.value === 'number' ? one.value : Number.NaN,
   );
@@ -80,6 +83,9 @@ export function joined(parts: readonly Value[]): Value {
   if (values.every((one) => one.is === 'constant')) return text(values.map(identity).join(''));
   return withOrigin({ is: 'text', parts: values }, origin);
 }
+/** `now - item.startedAt` */
+const isAge = (values: readonly Value[]): boolean =>
+  values.some(({ is }) => is === 'clock') && values.some(collectionOf);
 const SPECIAL = new Set<Value['is']>(['clock', 'server clock', 'stored', 'count', 'remaining']);
 /** TIME replies with two numbers, so a time in milliseconds is a sum already. */
 const isSpecial = (value: Value): boolean =>
@@ -109,7 +115,9 @@ export function computed(op: string, one: Value, other: Value): Value {
   const whole = joined([a, op === '-' ? negated(b) : b]);
   const known = [a, b].some((one) => isSpecial(one) || contains(one, 'clock') || contains(one, 'stored'));
   return withOrigin(
-    known ? whole : withAmount(unknown(`${identity(a)}${op}${identity(b)}`), derivedFrom([a, b])),
+    known
+      ? whole
+      : withAmount(withCollectionOf(unknown(`${identity(a)}${op}${identity(b)}`), a, b), derivedFrom([a, b])),
     'number',
   );
 }

@@ -3,6 +3,7 @@
 import { isOneOf } from '../../analysis/values/event.ts';
 import { FORCED, RENEW, words } from '../../vocabulary.ts';
 import { deletesWhenRefused } from '../deletes.ts';
+import { acquireWith } from '../fixes.ts';
 import type { Hold } from '../hold.ts';
 import { locationOf } from '../location.ts';
 import { type Rule, type Violation, violation } from '../rule.ts';
@@ -10,7 +11,8 @@ import { type Rule, type Violation, violation } from '../rule.ts';
 export const breaksOthersLock: Rule = {
   title: 'A contender force-deletes the lock',
   why: 'The holder may still be running, so two processes enter the critical section.',
-  fix: (client, ttl) => `wait instead, and let the TTL free a crashed holder's lock: ${client.take(ttl)}`,
+  fix: (client, ttl) =>
+    `wait instead, and let the TTL free a crashed holder's lock: ${acquireWith(client, ttl)}`,
   shown: { step: '11', scenario: 'a contender deletes the lock' },
   checkLock: (lock) => [
     ...deletesWhenRefused(lock).filter(({ fault }) => fault === 'breaks-others-lock'),

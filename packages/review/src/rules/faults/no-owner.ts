@@ -2,13 +2,15 @@
 import { identity, plain, type Value } from '../../analysis/values/value.ts';
 import { groupBy } from '../../multimap.ts';
 import { releasesOf } from '../deletes.ts';
+import { acquireWith } from '../fixes.ts';
 import { type Rule, violation } from '../rule.ts';
 import { clockOf } from '../timeout.ts';
 
 export const noOwner: Rule = {
   title: 'All holders write the same value',
   why: 'Without a unique token, a release cannot verify that it owns the lock.',
-  fix: (client, ttl) => `write a new random token each time: ${client.take(ttl)}`,
+  fix: (client, ttl) =>
+    `write a new random token each time, and release with that token: ${acquireWith(client, ttl)}`,
   shown: { step: '11', scenario: 'all clients write the same value' },
   needsExpiry: true,
   checkLock(lock) {

@@ -8,7 +8,7 @@ import { type Rule, type Violation, violation } from '../rule.ts';
 export const ttlCheckNeverTrue: Rule = {
   title: 'The check for a missing expiry is never true',
   why: 'TTL returns -1 for a key without an expiry. This check treats that as a valid TTL, so the repair never runs.',
-  fix: (client, ttl) => `${atomicAcquire(client, ttl)}; then there is nothing to repair`,
+  fix: (client, ttl) => `remove the repair, and ${atomicAcquire(client, ttl)}`,
   shown: { step: '2', scenario: 'repaired if “not ttl”' },
   checkLock: ({ holds }) => groupBy(holds, ({ entry }) => entry).flatMap(unreachableRepairs),
 };

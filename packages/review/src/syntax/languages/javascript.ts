@@ -89,6 +89,7 @@ const fn = (tree: Tree, reader: Reader) => {
     line: tree.line,
     parameters: single ? [{ name: reader.text(single) }] : parameters(field(tree, 'parameters'), reader),
     body,
+    isAsync: child(tree, 'async') !== undefined,
     constructs: name === 'constructor',
     decorators: child(tree, 'get') ? ['property'] : [],
     decoratedBy: tree.children
@@ -212,7 +213,7 @@ export const JAVASCRIPT: Rules = {
   string: plainString,
   template_string: (tree, reader) => template(tree, reader, /string_fragment/),
   template_substitution: inner,
-  undefined: constant(null),
+  undefined: ({ line }) => ({ is: 'constant', value: null, isUndefined: true, line }),
   regex: constant('a pattern'),
   await_expression: awaited,
   as_expression: (tree, reader) => reader.code(named(tree)[0]),

@@ -1,6 +1,7 @@
 import type { Argument, Catch, Code, Parameter, Resource } from '../code.ts';
 import {
   assign,
+  assignItem,
   awaited,
   binary,
   call,
@@ -52,6 +53,7 @@ const define = (tree: Tree, reader: Reader, decorators: readonly Tree[]): Code =
     line: tree.line,
     parameters: isMethod ? all.slice(1) : all,
     body: field(tree, 'body'),
+    isAsync: child(tree, 'async') !== undefined,
     decorators: decorators.map((one) => reader.text(one).slice(1)),
     decoratedBy: decorators.map((one) => reader.code(named(one)[0])),
     constructs: name === '__init__',
@@ -108,6 +110,17 @@ const tryRule: Rule = (tree, reader) => {
     tree.line,
     otherwise && reader.code(field(otherwise, 'body')),
   );
+};
+
+/** One element stands for all. */
+const comprehension: Rule = (tree, reader) => {
+  const { line } = tree;
+  const element: Code = { is: 'list', items: [reader.code(field(tree, 'body'))], line };
+  const filter = child(tree, 'if_clause');
+  const result = filter ? choice(reader.code(filter), element, undefined, line) : element;
+  const clause = child(tree, 'for_in_clause') ?? tree;
+  const item = assignItem(reader.code(field(clause, 'right')), reader.code(field(clause, 'left')), line);
+  return { is: 'block', items: [item, result], line };
 };
 
 export const PYTHON: Rules = {
@@ -176,14 +189,9 @@ export const PYTHON: Rules = {
     line: tree.line,
   }),
   as_pattern_target: inner,
-  // One element stands for all.
-  list_comprehension: (tree, reader) => {
-    const { line } = tree;
-    const element: Code = { is: 'list', items: [reader.code(field(tree, 'body'))], line };
-    const filter = child(tree, 'if_clause');
-    const result = filter ? choice(reader.code(filter), element, undefined, line) : element;
-    return { is: 'block', items: [reader.code(child(tree, 'for_in_clause')), result], line };
-  },
+  list_comprehension: comprehension,
+  set_comprehension: comprehension,
+  dictionary_comprehension: comprehension,
   lambda: (tree, reader) =>
     reader.fn({
       name: '',
