@@ -29,19 +29,15 @@ export function listenToKeys(page: Page): void {
     const { key, ctrlKey, metaKey, altKey, isComposing } = event;
     if (ctrlKey || metaKey || altKey || isComposing || document.querySelector('dialog[open]')) return;
     const target = event.target as Element;
-    const action = target === page.search ? inSearch(key, page) : elsewhere(key, target, page);
+    const action = target === page.search ? inSearch(event, page) : elsewhere(key, target, page);
     if (action === undefined) return;
     event.preventDefault();
     action();
   });
 }
 
-function openChosen({ list, router }: Page): void {
-  if (list.chosen !== undefined) router.go({ view: 'lock', name: list.chosen });
-}
-
-function inSearch(key: string, page: Page): (() => void) | undefined {
-  if (key === 'Enter') return () => openChosen(page);
+function inSearch({ key, shiftKey }: KeyboardEvent, page: Page): (() => void) | undefined {
+  if (key === 'Enter') return () => (shiftKey ? page.list.openTyped() : page.list.openChosen());
   if (key === 'Escape') return () => (page.openView() ?? page.list.element).focus();
   // Home and End move the caret.
   const step = STEPS[key];
@@ -65,7 +61,7 @@ function elsewhere(key: string, target: Element, page: Page): (() => void) | und
     return undefined;
   }
   if (list.element.clientHeight === 0) return undefined;
-  if (key === 'Enter') return target.closest('button, a') ? undefined : () => openChosen(page);
+  if (key === 'Enter') return target.closest('button, a') ? undefined : () => list.openChosen();
   const step = key === 'j' ? 1 : key === 'k' ? -1 : STEPS[key];
   if (step === undefined) return undefined;
   return () => {

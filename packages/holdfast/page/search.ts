@@ -17,6 +17,8 @@ export class Search {
   text = '';
   /** Why some holders and waiters have not been searched, if that is so. */
   gap: string | undefined;
+  /** Whether the holders and waiters have yet to arrive. */
+  isPending = false;
   #words: readonly string[] = [];
   #locks = new Map<string, Directory['locks'][number]>();
   #people = new Map<string, ProcessInfo>();
@@ -35,11 +37,13 @@ export class Search {
     if (this.#words.length > 0) {
       if (this.#end !== undefined) return;
       this.gap = 'searching holders and waiters…';
+      this.isPending = true;
       this.#read();
       return;
     }
     this.#end?.();
     this.#end = this.gap = undefined;
+    this.isPending = false;
     this.#locks.clear();
   }
 
@@ -67,6 +71,7 @@ export class Search {
   #read(): void {
     const problem = (text: string) => {
       this.gap = `holders and waiters could not be searched: ${text}`;
+      this.isPending = false;
       this.onChange();
     };
     const event = (value: unknown) => {
@@ -76,6 +81,7 @@ export class Search {
       const directory = value as Directory;
       if (directory.problem !== undefined) return problem(directory.problem);
       this.gap = undefined;
+      this.isPending = false;
       this.#locks = new Map(directory.locks.map((lock) => [lock.name, lock]));
       this.#people = new Map(directory.people.map((info) => [info.clientId, info]));
       this.onChange();

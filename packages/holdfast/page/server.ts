@@ -6,6 +6,8 @@ const STORAGE_KEY = 'holdfast token';
 const RECONNECT_MS = 2_000;
 /** The server sends something every 2 s. */
 const SILENCE_MS = 7_000;
+/** A release takes several commands, each with its own timeout. */
+const RELEASE_TIMEOUT_MS = 20_000;
 const NO_RESPONSE = 'the dashboard server is not responding';
 const URL_TOO_LONG = [414, 431];
 const NAME_TOO_LONG = 'this name is too long for a URL of this web server; use the holdfast command instead';
@@ -38,6 +40,8 @@ const token = takeToken().replace(NOT_IN_A_TOKEN, '?');
 // again.
 window.addEventListener('hashchange', () => location.hash.startsWith('#token=') && location.reload());
 const base = location.pathname.replace(/\/$/, '');
+/** Whether this tab has been given a token, right or wrong. */
+export const hasToken = token !== '';
 const headers = { 'x-holdfast-token': token };
 
 export interface Listener {
@@ -108,7 +112,7 @@ async function listen(
     // An expired login typically redirects to an HTML page.
     const { error } = (await withTimeout(response.json()).catch(() => ({}))) as { error?: string };
     if (response.status === 401 && error?.includes('#token=')) listener.refused?.(error);
-    return error ?? `unexpected response (HTTP ${response.status}); try reloading`;
+    return error ?? unexpected(response);
   }
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
@@ -122,6 +126,10 @@ async function listen(
   }
 }
 
+function unexpected({ status }: Response): string {
+  return `unexpected response (HTTP ${status}); try reloading`;
+}
+
 interface ReleaseReply {
   readonly outcome?: string;
   readonly warning?: string;
@@ -130,10 +138,16 @@ interface ReleaseReply {
 
 export async function release(name: string, fencingToken: number): Promise<ReleaseReply> {
   const query = new URLSearchParams({ name, fencingToken: String(fencingToken) });
-  try {
-    const response = await fetch(`${base}/release?${query}`, { method: 'POST', headers });
-    return (await response.json()) as ReleaseReply;
-  } catch {
-    return { error: NO_RESPONSE };
-  }
+  const request = { method: 'POST', headers, signal: AbortSignal.timeout(RELEASE_TIMEOUT_MS) };
+  const unknown = (reason: string) => ({
+    error: `It is not known whether the lease was released: ${reason}`,
+  });
+  const response = await fetch(`${base}/release?${query}`, request).catch(() => undefined);
+  if (response === undefined) return unknown(NO_RESPONSE);
+  // A proxy or an expired login replies with an HTML page.
+  const reply = (await response.json().catch(() => ({}))) as ReleaseReply;
+  if (reply.outcome !== undefined) return reply;
+  const reason = reply.error ?? unexpected(response);
+  const isRefused = response.status >= 400 && response.status < 500;
+  return isRefused ? { error: `Refused, so nothing was released: ${reason}` } : unknown(reason);
 }

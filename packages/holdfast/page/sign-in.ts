@@ -1,6 +1,6 @@
 /** What a tab without the access token shows. Its URL is kept, so a link to a lock leads there afterwards. */
 import { h } from './dom.ts';
-import { useToken } from './server.ts';
+import { hasToken, useToken } from './server.ts';
 
 export function signInForm(refusal: string): HTMLElement {
   const input = h('input', { type: 'password', required: true, autocomplete: 'off' });
@@ -12,6 +12,12 @@ export function signInForm(refusal: string): HTMLElement {
     'form',
     { class: 'sign-in', onsubmit },
     h('h2', {}, 'This tab needs the access token'),
+    hasToken &&
+      h(
+        'p',
+        { class: 'problem', role: 'alert' },
+        'The token that this tab has sent is wrong. A dashboard without a fixed token gets a new one each time it starts.',
+      ),
     h(
       'p',
       {},

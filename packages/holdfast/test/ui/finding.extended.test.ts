@@ -23,9 +23,11 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
       await scene.process('billing').lock('invoice:42').acquire();
       const tab = await scene.open({ hash: '#/lock/invoice%3A42', token: TOKEN, tokenFor: undefined });
       const input = tab.getByLabel('Paste the token');
+      await input.waitFor();
+      expect(await tab.getByRole('alert').count()).toBe(0);
       await input.fill('違う');
       await Promise.all([tab.waitForEvent('load'), input.press('Enter')]);
-      await input.waitFor();
+      await tab.getByRole('alert').getByText('is wrong').waitFor();
       expect(await tab.locator('body').textContent()).not.toMatch(/prefix|billing|127\.0/);
       await input.fill(pasted);
       await input.press('Enter');
@@ -43,7 +45,7 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
     }
   });
 
-  test('Enter opens exactly the typed name, unless the arrows have chosen a row since', async () => {
+  test('Shift+Enter opens exactly the typed name, and so does Enter if it is held, unless the arrows have chosen a row since', async () => {
     const scene = await start();
     const shop = scene.process('shop');
     for (const name of ['order:45', 'order:456']) await shop.lock(name).acquire();
@@ -51,7 +53,7 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
     const tab = await scene.open();
     await tab.locator('.row', { hasText: '1 waiting' }).click();
     for (const name of ['order:45', 'order:4', 'ORDER:45', 'a?q=b#c']) {
-      await search(tab, name, 'Enter');
+      await search(tab, name, name === 'order:45' ? 'Enter' : 'Shift+Enter');
       expect(await headingOf(tab)).toBe(name);
       await tab.locator('.state', { hasText: name === 'order:45' ? 'Held' : 'Free' }).waitFor();
     }
@@ -61,10 +63,26 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
     await tab.locator('.row').first().waitFor();
     await tab.getByRole('searchbox').press('Enter');
     expect(await headingOf(tab)).toBe('order:45');
-    await search(tab, 'order:45 ', 'Enter');
+    await search(tab, 'order:45 ', 'Shift+Enter');
     expect(await headingOf(tab)).toBe('order:45␣');
     await tab.locator('.lock').getByRole('button', { name: 'order:45' }).click();
     expect(await headingOf(tab)).toBe('order:45');
+  });
+
+  test('Enter opens what the search has found, and a free name stays reachable', async () => {
+    const scene = await start();
+    await scene.process('pod-7').lock('invoice').acquire();
+    leaveWaiting(scene.process('pod-8').lock('invoice').acquire());
+    const tab = await scene.open();
+    // Only the search knows a waiter's label, so Enter comes before its result.
+    const expected = { 'pod-8': 'invoice', 'pod-9': 'pod-9', 'pod-7': 'invoice' };
+    await tab.getByText('1 waiting').waitFor();
+    for (const [typed, name] of Object.entries(expected)) {
+      await search(tab, typed, 'Enter');
+      await expect.poll(() => headingOf(tab), PATIENTLY).toBe(name);
+    }
+    await tab.getByRole('button', { name: 'Look up the exact name “pod-7”' }).click();
+    await tab.locator('.state', { hasText: 'Free' }).waitFor();
   });
 
   test('the search finds every holder and waiter, and ignores accents', async () => {

@@ -53,8 +53,6 @@ export interface Parts {
 /** How often a stream sends a comment, so that the browser can detect a dead connection. */
 const KEEP_ALIVE_MS = 2_000;
 const POLL_INTERVAL_MS = 1_000;
-/** How many locks the wait-for graph shows. */
-const MAX_GRAPH_LOCKS = 40;
 
 const SECURITY_HEADERS = {
   'cache-control': 'no-store',
@@ -96,10 +94,9 @@ const hashOf = (text: string) => `'sha256-${createHash('sha256').update(text).di
  * Builds the page, a single document that loads no other file. Its content security policy allows only the
  * script and the style that it contains.
  */
-function page({ rules, watch }: Parts): HttpResponse {
+function page({ rules }: Parts): HttpResponse {
   const settings = JSON.stringify({
     release: rules.release,
-    startedAt: watch.startedAt,
     token: loginToken(rules),
   });
   const policy = [
@@ -162,10 +159,29 @@ function follow(
     const pages = { holders: pageQueryOf(query, 'holders'), queue: pageQueryOf(query, 'queue') };
     return repeat(() => details.of(name, pages), emit('lock'));
   }
-  if (query.has('waits'))
-    return repeat(() => details.contendedLocks(watch.mostContended(MAX_GRAPH_LOCKS)), emit('waits'));
+  if (query.has('waits')) return followGraph(watch, emit('waits'));
   if (query.has('processes')) return repeat(() => watch.directory(), emit('processes'));
   return watch.view((change) => emit('change')({ ...change, title, prefix }));
+}
+
+/** Emits the graph after each poll of the list, so that the two agree. */
+function followGraph(watch: Watch, emit: (value: unknown) => void): () => void {
+  let state: 'idle' | 'reading' | 'stopped' = 'idle';
+  const send = (value: unknown) => {
+    if (state === 'stopped') return;
+    state = 'idle';
+    emit(value);
+  };
+  const stop = watch.view(({ nowMs, problem }) => {
+    if (state !== 'idle' || (nowMs === 0 && problem === undefined)) return;
+    state = 'reading';
+    const graph = problem === undefined ? watch.waitGraph() : Promise.resolve({ problem });
+    graph.then(send, (error: Error) => send({ problem: error.message }));
+  });
+  return () => {
+    state = 'stopped';
+    stop();
+  };
 }
 
 /** Emits the result of `read`, or its error, every second until the returned function is called. */

@@ -1,8 +1,9 @@
 /** A server, processes that use it, and a dashboard in a real browser. All of it ends with the test. */
-import type { Redis } from 'ioredis';
+import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { startBrowser } from '../../../../testkit/src/browser.ts';
+import type { RedisProcess } from '../../../../testkit/src/index.ts';
 import { Holdfast, type HoldfastOptions } from '../../../src/index.ts';
 import { type DashboardOptions, dashboard } from '../../../src/integrations/ui/index.ts';
 import { startRedis } from './redis.ts';
@@ -21,6 +22,7 @@ interface TabOptions extends DashboardOptions {
 
 export interface Scene {
   readonly redis: Redis;
+  readonly server: RedisProcess;
   readonly url: string;
   /** An instance with the prefix `lock`, whose leases and waits outlast any test. */
   process(label: string, options?: Partial<HoldfastOptions>, client?: object): Holdfast;
@@ -41,6 +43,7 @@ export function scenes(): () => Promise<Scene> {
     const { redis, server } = setup;
     return {
       redis,
+      server,
       url: server.url,
       process(label, options, client = redis) {
         const long = { ttlMs: 600_000, waitMs: 600_000, commandTimeoutMs: 60_000 };
@@ -72,10 +75,28 @@ export function leaveWaiting(call: Promise<unknown>): void {
   call.catch(() => {});
 }
 
-/** Holds a lock as if since a minute ago. The fencing token is the time of the grant in µs. */
-export async function holdLong(redis: Redis, holdfast: Holdfast, name: string): Promise<void> {
+/** Takes leases in an instance that then stops renewing them, as a killed process does. */
+export async function holdAndDie(
+  scene: Scene,
+  label: string,
+  acquire: (holdfast: Holdfast) => Promise<unknown>,
+): Promise<void> {
+  const client = new Redis(scene.url);
+  const holdfast = new Holdfast(client, { prefix: 'lock', label, ttlMs: 6_000, commandTimeoutMs: 60_000 });
+  holdfast.on('warning', () => {});
+  onTestFinished(() => holdfast.close());
+  await acquire(holdfast);
+  await client.quit();
+}
+
+/** Holds a lock as if since `ms` ago. The fencing token is the time of the grant in µs. */
+export async function holdLong(redis: Redis, holdfast: Holdfast, name: string, ms = 60_000): Promise<void> {
   const { fencingToken, holderId } = await holdfast.lock(name).acquire();
-  await redis.set(`lock:${name}`, holderId.replace(`:${fencingToken}`, `:${fencingToken - 60e6}`), 'KEEPTTL');
+  await redis.set(
+    `lock:${name}`,
+    holderId.replace(`:${fencingToken}`, `:${fencingToken - ms * 1_000}`),
+    'KEEPTTL',
+  );
 }
 
 export function namesIn(tab: Page): Promise<string[]> {
