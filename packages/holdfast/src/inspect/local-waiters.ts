@@ -8,6 +8,7 @@ import type { Subject } from '../errors.ts';
 import type { Turn } from '../protocol/grant.ts';
 import { type PublicCaller, publicCaller } from '../protocol/holder-id.ts';
 import type { Session } from '../session/session.ts';
+import { MAX_WAITERS } from './presence.ts';
 
 /** An instance, with what only its own process knows about local turns. */
 export interface Inspector {
@@ -31,10 +32,8 @@ interface LocalWaiter {
 
 interface KnownWaiter extends PublicCaller {
   readonly waitedMs: number;
+  readonly unconfirmed?: true;
 }
-
-/** The maximum number of waiters in an inspection. */
-const MAX_WAITERS = 100;
 
 /**
  * Merges local waiters into the queue: right behind the waiter that polls on their behalf, or at the head if

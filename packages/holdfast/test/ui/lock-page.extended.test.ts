@@ -109,15 +109,28 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     expect(await tab.locator('.state').textContent()).toBe('Semaphore: 122 of 500 permits held, 121 holders');
   });
 
-  test("says when an operator's limit is in force", async () => {
+  test('names each limit that is in force, and whose it is', async () => {
     const scene = await start();
     const seats = scene.process('app').semaphore('seats', { limit: 5 });
     await seats.acquire();
     const tab = await scene.open({ hash: '#/lock/seats' });
     await tab.getByText('1 of 5 permits held').waitFor();
-    expect(await tab.getByText("Operator's limit").count()).toBe(0);
+    const limits = () => tab.locator('.limit').allTextContents();
+    expect(await limits()).toEqual(['Limit 5, from the latest call: it applies to all permits in use.']);
     await scene.process('operator').semaphore('seats').setLimit(2);
-    await tab.getByText(/^Operator's limit: 2, set .* ago; the code's limit was 5\.$/).waitFor();
+    await tab
+      .getByText(/^Limit 2, set by an operator .* ago; the code's limit was 5\. It caps every caller\.$/)
+      .waitFor();
+    leaveWaiting(scene.process('careful').semaphore('seats', { limit: 1 }).acquire());
+    await expect
+      .poll(limits, PATIENTLY)
+      .toEqual([
+        expect.stringContaining('set by an operator'),
+        expect.stringMatching(/^Limit 1, passed by careful .*never hold more than that together/),
+        expect.stringMatching(/^Limit 5, passed by app .*: the operator caps it at 2\.$/),
+      ]);
+    expect(await tab.locator('.holder .who').textContent()).toContain('1 permit, limit 5');
+    expect(await tab.locator('.waiters li').textContent()).toContain('1 permit, limit 1');
   });
 
   test('does not count the permits of one lease as several holders', async () => {

@@ -4,9 +4,10 @@
 -- KEYS[3] queueKey   the waiters: see parts/queue/join.lua
 -- KEYS[4] offersKey  unconfirmed offers, and records of overload: see parts/queue/offers.lua
 -- Returns {state ('free', 'ours' or 'foreign'), holder, remainingMs, token, queueLength, nowUs, {clientId,
--- ticket, …}, the result of parts/queue/overload-state.lua}; all strings. 'foreign' means another library. A
--- holder is given without its secret: a holderId from character 27 on (docs/internals/protocol.md,
--- "Formats").
+-- ticket, …}, the result of parts/queue/overload-state.lua, survey}; all strings. 'foreign' means another
+-- library. A holder is given without its secret: a holderId from character 27 on
+-- (docs/internals/protocol.md, "Formats").
+-- `survey` is from parts/queue/survey.lua, which also chooses the waiters that are listed.
 -- Bundle: lock. Sent: by SHA.
 local lockKey, fenceKey, queueKey, offersKey = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 
@@ -22,12 +23,13 @@ else
   token = member and string.format('%.0f', last)
 end
 
--- Read the clock, and the first 100 waiters. An entry begins with a holderId, which ends with '.clientId'.
+-- Read the clock, and the first waiters. An entry begins with a holderId, which ends with '.clientId'.
 --! now-us
 local nowUs, clockError = clockUs()
 if clockError then return clockError end
 local waiters = {}
-local queued = redis.call('zrange', queueKey, 0, 99, 'withscores')
+--! queue/survey
+local queued, survey = surveyQueue(queueKey, MAX_SURVEYED, MAX_LISTED)
 for i = 1, #queued, 2 do
   waiters[i], waiters[i + 1] = string.match(queued[i], '^[^.]+%.(%S+) ') or '', queued[i + 1]
 end
@@ -41,4 +43,5 @@ return {
   string.format('%.0f', nowUs),
   waiters,
   overloadState(queueKey, offersKey),
+  survey,
 }
