@@ -67,10 +67,10 @@ describe.skipIf(!hasBrowser('dead waiters'))('in a browser', () => {
     const tab = await scene.open();
     await tab.locator('.row', { hasText: '≤3 waiting' }).click();
     await tab.getByText('Queue: up to 3 waiters').waitFor();
-    expect(await tab.locator('.waiters li', { hasText: 'may be dead' }).count()).toBe(2);
+    expect(await tab.locator('.waiters li', { hasText: 'unconfirmed' }).count()).toBe(2);
     await tab.getByRole('button', { name: 'Release…' }).click();
-    await tab.getByText(/^old .* is next in the queue, but may be dead/).waitFor();
+    await tab.getByText(/^old .* is next in the queue, unless its process is gone/).waitFor();
     expect(await cli(scene, 'ls')).toContain(' <=3 ');
-    expect(await cli(scene, 'show', 'job')).toMatch(/Waiting: +3, of which 2 may be dead[\s\S]*MAY BE DEAD/);
+    expect(await cli(scene, 'show', 'job')).toMatch(/Waiting: +3, of which 2 unconfirmed[\s\S]*UNCONFIRMED/);
   });
 });

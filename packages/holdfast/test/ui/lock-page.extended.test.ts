@@ -121,7 +121,8 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     await tab
       .getByText(/^Limit 2, set by an operator .* ago; the code's limit was 5\. It caps every caller\.$/)
       .waitFor();
-    leaveWaiting(scene.process('careful').semaphore('seats', { limit: 1 }).acquire());
+    const careful = scene.process('careful').semaphore('seats', { limit: 1 });
+    for (const call of times(2, () => careful.acquire())) leaveWaiting(call);
     await expect
       .poll(limits, PATIENTLY)
       .toEqual([
@@ -129,8 +130,8 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
         expect.stringMatching(/^Limit 1, passed by careful .*never hold more than that together/),
         expect.stringMatching(/^Limit 5, passed by app .*: the operator caps it at 2\.$/),
       ]);
-    expect(await tab.locator('.holder .who').textContent()).toContain('1 permit, limit 5');
-    expect(await tab.locator('.waiters li').textContent()).toContain('1 permit, limit 1');
+    expect(await tab.locator('.holder .who').first().textContent()).toContain('1 permit, limit 5');
+    await tab.locator('.waiters li', { hasText: '1 permit, limit 1' }).first().waitFor();
   });
 
   test('does not count the permits of one lease as several holders', async () => {
