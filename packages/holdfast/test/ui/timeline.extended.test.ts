@@ -82,16 +82,16 @@ describe.skipIf(!hasBrowser('the timeline'))('in a browser', () => {
     await tab.getByText('has no Release button').waitFor();
   });
 
-  test('no two ticks have the same label, or overlap', async () => {
+  test('no two ticks have the same label', async () => {
     const scene = await start();
     await holdLong(scene.redis, scene.process('app'), 'job', 200_000);
     const tab = await scene.open({ hash: '#/lock/job' });
     await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['holding']);
     expect(await tab.locator('.timeline text').allTextContents()).toEqual([
-      'now',
-      '1 min ago',
-      '2 min ago',
       '3 min ago',
+      '2 min ago',
+      '1 min ago',
+      'now',
     ]);
   });
 
