@@ -1,6 +1,8 @@
 /** The body of a generator function would run after the release, so no call accepts one. */
+import { ServerResponse } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import type { Holdfast } from '../../../src/index.ts';
+import { useForRequest } from '../../../src/integrations/http/index.ts';
 import { Redlock } from '../../../src/integrations/redlock/index.ts';
 import { shutDownGracefully } from '../../../src/integrations/shutdown/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
@@ -37,6 +39,10 @@ test.each<[string, (holdfast: Holdfast, fn: never) => Promise<unknown>]>([
   ['transact of all()', (holdfast, fn) => holdfast.all(['a', 'b']).transact([], fn)],
   ['singleFlight', (holdfast, fn) => holdfast.singleFlight('a', fn)],
   ['lead', (holdfast, fn) => holdfast.lead('a', fn)],
+  [
+    'useForRequest',
+    async (holdfast, fn) => useForRequest(holdfast.lock('a'), new ServerResponse({} as never), fn),
+  ],
 ])('%s rejects before it sends anything', async (_, call) => {
   await using one = intercepted(server.port);
   for (const fn of GENERATORS) await expect(call(one.holdfast, fn)).rejects.toMatchObject(REFUSAL);
