@@ -67,10 +67,15 @@ describe('a name that repeats the prefix', () => {
     'show shop:real --prefix shop',
     'limit shop:real 3 --prefix shop',
     'ls shop:real --prefix shop',
-    'limit shopping 3 --prefix shop',
     'run shop:nightly --prefix shop -- true',
   ])('"%s" gets no hint', async (line) => {
     expect(await cli(line)).toMatchObject({ code: 0, stderr: '' });
+  });
+
+  test('a name that only begins like the prefix is reported as unknown, without that hint', async () => {
+    const { code, stderr } = await cli('limit shopping 3 --prefix shop');
+    expect(stderr).toMatch(/^holdfast: no semaphore named shopping .*\n$/);
+    expect(code).toBe(0);
   });
 });
 

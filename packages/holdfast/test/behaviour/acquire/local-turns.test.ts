@@ -345,7 +345,7 @@ describe.each([
   });
 });
 
-test('a changed limit applies although callers with the old one still share turns', async () => {
+test('a higher limit applies to its callers, while those with the old one keep sharing turns', async () => {
   const name = freshName();
   const [before, after] = [
     a.holdfast.semaphore(name, { limit: 1 }),
@@ -354,6 +354,8 @@ test('a changed limit applies although callers with the old one still share turn
   const held = await before.acquire();
   const waiting = before.acquire();
   await eventually(async () => (await before.inspect()).queueLength === 1);
-  const leases = await Promise.all([waiting, after.acquire()]);
-  await Promise.all([held, ...leases].map((lease) => lease.release()));
+  const raised = await after.acquire();
+  expect(await before.inspect()).toMatchObject({ held: 2, queueLength: 1 });
+  await Promise.all([held.release(), raised.release()]);
+  await (await waiting).release();
 });
