@@ -1,5 +1,6 @@
 // Renders the pages of the API reference as Markdown that GitHub, an editor and the site can all show.
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { INTRODUCTION } from './contents.mjs';
 
@@ -71,6 +72,10 @@ function placesOf(pages) {
   return places;
 }
 
+/** The first heading of a page of the manual. */
+const titleOfPage = (page) =>
+  /^# (.*)/m.exec(readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8'))[1];
+
 /** The functions that link from the page `file`. */
 function linksFrom(file, pages, places) {
   function link(text, key) {
@@ -96,7 +101,7 @@ function linksFrom(file, pages, places) {
     const linked = new Set([self]);
     return blocks.map((block) =>
       block.replace(/`([^`]+)`|\bdocs\/([\w/-]+\.md)/g, (text, code, page) => {
-        if (page) return `[${page}](../${page})`;
+        if (page) return `[${titleOfPage(page)}](../${page})`;
         const key = named.get(code.replace(/\(\)$/, '').replace(/^(holdfast|lease)\./, capitalised));
         if (!key || linked.has(key)) return text;
         linked.add(key);
