@@ -30,13 +30,18 @@ export function readSidebar(index: string, targets: LinkTargets, file: string): 
     .filter(({ items }) => items.length > 0);
 }
 
-/** The recipes have an index of their own, whose entries join their group. */
+/** The recipes and the examples have indexes of their own, which supply the entries of their groups. */
 export function manualSidebar(pages: ReadonlyMap<string, string>, targets: LinkTargets): NavGroup[] {
   const groupsOf = (file: string) => readSidebar(pages.get(file) ?? '', targets, file);
-  const recipes = groupsOf('docs/recipes/README.md').flatMap(({ items }) => items);
-  return groupsOf('docs/README.md').map((group) =>
-    group.text === 'Recipes' ? { ...group, items: [...group.items, ...recipes] } : group,
-  );
+  const itemsOf = (file: string) => groupsOf(file).flatMap(({ items }) => items);
+  return groupsOf('docs/README.md').flatMap((group) => {
+    if (group.text !== 'Recipes') return group;
+    const indexIn = (folder: string) => group.items.filter(({ link }) => link.startsWith(folder));
+    return [
+      { ...group, items: [...indexIn('/docs/'), ...itemsOf('docs/recipes/README.md')] },
+      { ...group, text: 'Examples', items: [...indexIn('/examples/'), ...itemsOf('examples/README.md')] },
+    ];
+  });
 }
 
 /** VitePress renders labels as HTML. */

@@ -10,11 +10,13 @@ import { ROOT } from '../src/tools.ts';
 
 const repository = 'https://github.com/owner/name';
 
-test('the sidebar lists every page of docs/', () => {
+test('the sidebar lists every page of the manual, and every example', () => {
   const pages = readPages(ROOT);
   const sidebar = manualSidebar(pages, { pages: [...pages.keys()], repository });
   const links = sidebar.flatMap(({ items }) => items.map(({ link }) => link));
-  const expected = [...pages.keys()].filter((file) => /^docs\/(?!api|decisions)\w+\/(?!README)/.test(file));
+  const expected = [...pages.keys()].filter((file) =>
+    /^(docs|examples)\/(?!api|decisions)\w+\/(?!README)/.test(file),
+  );
   expect(expected.filter((file) => !links.includes(`/${file.replace(/md$/, 'html')}`))).toEqual([]);
 });
 
@@ -25,7 +27,15 @@ test('the sidebar opens with the pages that a newcomer needs, and collapses the 
     .filter(({ collapsed }) => !collapsed)
     .map(({ items }) => items.map(({ text }) => text));
   expect(shown).toEqual([
-    ['Installing', 'Which one do I need?', 'Locks', 'Semaphores', 'Choosing timeouts', 'Before production'],
+    [
+      'Installing',
+      'Which one do I need?',
+      'Locks',
+      'Semaphores',
+      'Choosing timeouts',
+      'Before production',
+      'Common questions',
+    ],
   ]);
 });
 
