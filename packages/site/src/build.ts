@@ -13,6 +13,8 @@ export interface SiteData {
   readonly sidebar: NavGroup[];
   readonly lab: readonly NavItem[];
   readonly targets: LinkTargets;
+  /** The texts of the library's errors and warnings, by their code. */
+  readonly messages: Readonly<Record<string, readonly string[]>>;
 }
 
 export async function buildSite(pages: ReadonlyMap<string, string>, data: SiteData): Promise<void> {

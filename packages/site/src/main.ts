@@ -6,6 +6,7 @@ import { buildSite } from './build.ts';
 import { deadLinks } from './dead-links.ts';
 import { LAB_PAGES, writeLabPages } from './lab.ts';
 import { repositoryUrl } from './links.ts';
+import { readMessages } from './messages.ts';
 import { manualSidebar, readSidebar } from './navigation.ts';
 import { readPages } from './pages.ts';
 import { serveSite } from './serve.ts';
@@ -38,7 +39,8 @@ async function build(outDir: string, base: string, steps: readonly string[]): Pr
   const api = readSidebar(pages.get(API_INDEX) ?? '', targets, API_INDEX).flatMap(({ items }) => items);
   const sidebar = [...manualSidebar(pages, targets), { text: 'API', items: api, collapsed: true }];
   console.error(`Building ${pages.size} pages…`);
-  await buildSite(pages, { version, outDir, base, sidebar, lab: LAB_PAGES, targets });
+  const messages = readMessages(ROOT);
+  await buildSite(pages, { version, outDir, base, sidebar, lab: LAB_PAGES, targets, messages });
   console.error(`Running the lab (steps: ${steps})…`);
   await writeLabPages(outDir, steps);
   const dead = deadLinks(outDir, base);

@@ -9,6 +9,7 @@ const OUTSIDE_DOCS = [
   'CONTRIBUTING.md',
   'SECURITY.md',
   'examples/README.md',
+  'packages/bench/results/README.md',
   'packages/lab/README.md',
   'packages/review/README.md',
   'spec/README.md',

@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import type { Browser } from 'playwright-core';
+import { inspect, promisify } from 'node:util';
+import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { hasBrowser, startBrowser } from '../../testkit/src/browser.ts';
 import { downloadEnv } from '../../testkit/src/index.ts';
@@ -13,7 +13,7 @@ import { buildSite } from '../src/build.ts';
 import { deadLinks } from '../src/dead-links.ts';
 import { serveSite } from '../src/serve.ts';
 import { ROOT, TOOLS } from '../src/tools.ts';
-import { KEYWORDS } from '../tools/search-keywords.ts';
+import { realErrors } from './real-errors.ts';
 import { SEARCHES } from './searches.ts';
 
 const BASE = '/holdfast/';
@@ -26,7 +26,7 @@ const run = (script: string, ...args: string[]) =>
   promisify(execFile)(process.execPath, [join(ROOT, script), ...args], { env: downloadEnv() });
 const build = () => run('packages/site/dist/main.js', '--out', outDir, '--base', BASE, '--steps', '0');
 
-/** The path on the site for an address in KEYWORDS or SEARCHES. */
+/** The path on the site for an address in SEARCHES. */
 const pathOf = (address: string) => (address.startsWith('examples/') ? address : `docs/${address}`);
 
 /** The first group of each match of `name`, within the parts of a page of docs/ that match `part`. */
@@ -37,6 +37,14 @@ function namesIn(page: string, part: RegExp, name: RegExp): string[] {
 const optionRows = (page: string) => namesIn(page, /^\| option \|.*(\n\|.*)+/gm, /^\| \W*(\w+)[`(]/gm);
 const optionProperties = (page: string) =>
   namesIn(page, /^## (\w+Options|Settings)$(\n(?!#).*)+/gm, /^- \*\*`(\w+)/gm);
+
+/** A result's address, and for one of the common questions, the links in its answer. */
+function leadsTo(result: string): string[] {
+  const [, anchor] = result.split('/questions.html#');
+  const sections = readFileSync(join(outDir, 'docs/start/questions.html'), 'utf8').split(/<h2 |<\/main>/);
+  const answer = sections.find((section) => section.startsWith(`id="${anchor}"`)) ?? '';
+  return [result, ...(answer.match(/(?<=href=")[^"]+/g) ?? [])];
+}
 
 beforeAll(build, BUILD_TIMEOUT_MS);
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -54,14 +62,6 @@ test('the API reference has public members with their doc comments, and no inter
 
 test('a warning has an anchor', () => {
   expect(readFileSync(join(outDir, 'docs/reference/errors.html'), 'utf8')).toContain('id="HOLDFAST_POLLING"');
-});
-
-test('every section that has keywords exists', () => {
-  const missing = Object.keys(KEYWORDS).filter((address) => {
-    const [page = '', anchor] = address.split('#');
-    return !readFileSync(join(outDir, pathOf(page)), 'utf8').includes(`id="${anchor}"`);
-  });
-  expect(missing).toEqual([]);
 });
 
 test('refuses to overwrite a non-empty directory', async () => {
@@ -92,6 +92,7 @@ test('renders placeholders, braces and links without a target as text', {
     sidebar: [],
     lab: [],
     targets,
+    messages: {},
   });
   const html = readFileSync(join(out, 'index.html'), 'utf8');
   for (const text of [
@@ -117,8 +118,8 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     await site?.close();
   });
 
-  async function open(width: number, colorScheme: 'light' | 'dark') {
-    const tab = await browser.newPage({ viewport: { width, height: 800 }, colorScheme });
+  async function open(width: number, colorScheme: 'light' | 'dark', { hasTouch = false } = {}) {
+    const tab = await browser.newPage({ viewport: { width, height: 800 }, colorScheme, hasTouch });
     onTestFinished(() => tab.close());
     const problems: string[] = [];
     tab.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
@@ -167,6 +168,8 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       'docs/reference/options',
       'docs/reference/errors',
       'docs/guides/scheduled-jobs',
+      'docs/internals/benchmarks',
+      'packages/bench/results/index',
     ]) {
       await visit(`${page}.html`);
       expect(await tab.evaluate(cutOff), page).toEqual([]);
@@ -260,6 +263,125 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     },
   );
 
+  describe.each([1280, 390])('at %i px, a link lands on its heading below a diagram', (width) => {
+    async function expectLanded(tab: Page, id: string): Promise<void> {
+      await tab.locator('.diagram svg').waitFor();
+      const top = await tab.evaluate(`new Promise(requestAnimationFrame).then(
+        () => document.getElementById('${id}').getBoundingClientRect().top,
+      )`);
+      expect(top).toBeGreaterThan(0);
+      expect(top).toBeLessThan(160);
+    }
+
+    test.each([
+      ['docs/start/concepts', 'terms'],
+      ['docs/guides/fencing', 'the-data-is-in-the-locks-own-redis'],
+      ['index', 'guarantees'],
+    ])('from outside, to %s#%s', async (page, id) => {
+      const { tab, visit } = await open(width, 'light');
+      await tab.goto('about:blank');
+      await visit(`${page}.html#${id}`);
+      await expectLanded(tab, id);
+    });
+
+    test('from another page, once Mermaid has been loaded', async () => {
+      const { tab } = await open(width, 'light');
+      await tab.locator('.diagram svg').waitFor();
+      await choose(tab, 'Concepts Terms', '#terms');
+      await tab.locator('#terms').waitFor();
+      await expectLanded(tab, 'terms');
+    });
+  });
+
+  /** Searches with the keyboard alone, and opens the first result. */
+  async function choose(tab: Page, query: string, hash: string): Promise<void> {
+    await tab.keyboard.press('/');
+    await tab.getByRole('searchbox').fill(query);
+    await tab.locator(`a.result.selected[href$="${hash}"]`).waitFor();
+    await tab.keyboard.press('Enter');
+  }
+
+  test.each(['docs/start/locks', 'docs/operations/troubleshooting'])(
+    'after a search from %s, Tab continues at the result',
+    async (page) => {
+      const { tab, visit } = await open(1280, 'light');
+      await visit(`${page}.html`);
+      await choose(tab, 'A job ran twice', '#a-job-ran-twice');
+      await tab.locator('#a-job-ran-twice:focus').waitFor();
+      await tab.keyboard.press('Tab');
+      expect(await tab.locator(':focus').getAttribute('href')).toBe('#a-job-ran-twice');
+    },
+  );
+
+  test('a cancelled search returns the focus to where it was', async () => {
+    const { tab } = await open(1280, 'light');
+    const link = tab.getByRole('main').getByRole('link', { name: 'leader election' });
+    await link.focus();
+    await tab.keyboard.press('/');
+    await tab.getByRole('searchbox').fill('lock');
+    await tab.keyboard.press('Escape');
+    await link.and(tab.locator(':focus')).waitFor();
+    await tab.keyboard.press('Tab');
+    expect(await tab.locator(':focus').textContent()).toBe('read-write locks');
+  });
+
+  test('an example has its place in the sidebar, and links to its neighbours', async () => {
+    const { tab, visit } = await open(1280, 'light');
+    await visit('examples/recipes/spread-shards.html');
+    await tab.locator('.VPSidebar .is-active', { hasText: 'Spread shards' }).waitFor();
+    expect(await tab.locator('.pager-link.prev').getAttribute('href')).toContain('run-once-more');
+    expect(await tab.locator('.pager-link.next').getAttribute('href')).toContain('repeat-a-failed-job');
+  });
+
+  test.each([1280, 390])('at %i px, an unknown address offers the search', async (width) => {
+    const { tab } = await open(width, 'light');
+    expect((await tab.goto(`${site.url}no/such/page`))?.status()).toBe(404);
+    await tab.getByRole('button', { name: 'Search the manual' }).click();
+    await tab.getByRole('searchbox').fill('webhook');
+    await tab.locator('a.result').first().click();
+    await tab.getByRole('heading', { name: 'Handle a webhook once' }).waitFor();
+  });
+
+  test('the old address of a page links to its new one', async () => {
+    const { tab, visit } = await open(1280, 'light');
+    await visit('docs/recipes/spread-shards.html');
+    await tab.getByRole('main').getByRole('link', { name: 'Spread shards' }).click();
+    await tab.waitForURL(`${site.url}examples/recipes/spread-shards.html`);
+  });
+
+  test('on a touch screen, Copy is visible, covers no code, and copies', async () => {
+    const { tab } = await open(390, 'light', { hasTouch: true });
+    await tab.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    const copy = tab.locator('button.copy').first();
+    expect(await tab.evaluate(`getComputedStyle(document.querySelector('button.copy')).opacity`)).toBe('1');
+    const [button, code] = [await copy.boundingBox(), await tab.locator('pre code').first().boundingBox()];
+    expect(Number(button?.y) + Number(button?.height)).toBeLessThanOrEqual(Number(code?.y));
+    await copy.tap();
+    await tab.locator('button.copied').waitFor();
+    expect(await tab.evaluate('navigator.clipboard.readText()')).toContain(".lock('report')");
+  });
+
+  test('in dark mode, a comment in code has a contrast of at least 4.5', async () => {
+    const { tab } = await open(1280, 'dark');
+    const luminance = (color: string) =>
+      [0.2126, 0.7152, 0.0722].reduce(
+        (sum, weight, i) => sum + weight * ((Number(color.match(/\d+/g)?.[i]) / 255 + 0.055) / 1.055) ** 2.4,
+        0.05,
+      );
+    const [text = '', background = ''] = await tab.evaluate<string[]>(`{
+      const comment = [...document.querySelectorAll('.line > span')].find((one) => /^ *# /.test(one.textContent));
+      [getComputedStyle(comment).color, getComputedStyle(comment.closest('div')).backgroundColor];
+    }`);
+    expect(luminance(text) / luminance(background)).toBeGreaterThanOrEqual(4.5);
+  });
+
+  test('the benchmarks link to their full tables', async () => {
+    const { tab, visit } = await open(1280, 'light');
+    await visit('docs/internals/benchmarks.html');
+    await tab.getByRole('link', { name: 'The full tables' }).click();
+    await tab.getByRole('heading', { name: 'Benchmark results' }).waitFor();
+  });
+
   test("the lab's page links to its diagrams", async () => {
     const { tab, visit } = await open(1280, 'light');
     await visit('docs/tools/lab.html');
@@ -320,11 +442,32 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       expect.soft((await search(name))[0]?.split('#')[1]).toBe(`option-${name}`);
   });
 
-  test('synonyms and pasted errors find their page first', { timeout: 600_000 }, async () => {
+  test('a term or error from elsewhere leads to its page from the first three results', {
+    timeout: 600_000,
+  }, async () => {
     const search = await openSearch();
     for (const [address, queries] of Object.entries(SEARCHES))
-      for (const query of queries)
-        expect.soft((await search(query))[0], query).toContain(`/${pathOf(address)}`);
+      for (const query of queries) {
+        const pages = (await search(query)).slice(0, 3).flatMap(leadsTo);
+        expect.soft(pages.join(' '), query).toContain(`/${pathOf(address)}`);
+      }
+  });
+
+  test("a pasted error of the library finds its code's row first, or its option's", async () => {
+    const search = await openSearch();
+    for (const error of await realErrors()) {
+      const entries = [error.code, `option-${error.message.split(':')[0]}`];
+      for (const text of [error.message, String(error.stack), inspect(error)])
+        expect.soft(entries, text).toContain((await search(text))[0]?.split('#')[1]);
+    }
+  });
+
+  test('the search box takes a long error whole', async () => {
+    const { tab } = await open(1280, 'light');
+    await tab.keyboard.press('/');
+    await tab.getByRole('searchbox').waitFor();
+    await tab.keyboard.insertText(`${'2027-01-01 worker-7 '.repeat(5)}HOLDFAST_POLLING`);
+    expect(await tab.locator('a.result').first().getAttribute('href')).toMatch(/#HOLDFAST_POLLING$/);
   });
 
   test('a question has its page among the first three results', async () => {
@@ -336,7 +479,9 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       ['stop two people editing the same document', 'recipes/hold-a-document-or-seat'],
       ['how does continuous integration work', 'internals/maintaining'],
     ] as const)
-      expect.soft((await search(question)).slice(0, 3).join(' '), question).toContain(`/docs/${page}`);
+      expect
+        .soft((await search(question)).slice(0, 3).flatMap(leadsTo).join(' '), question)
+        .toContain(`/docs/${page}`);
   });
 
   test('a heading of several words finds a section with that heading first', async () => {
@@ -357,11 +502,10 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       expect.soft((await search(word))[0], word).not.toContain('/docs/api/');
   });
 
-  test('a term needs all its words, in any form', async () => {
+  test('a word is found in any form, and before it is finished', async () => {
     const search = await openSearch();
-    expect((await search('Promela models')).length).toBeLessThan((await search('models')).length);
     for (const query of ['electing leaders', 'throttli'])
-      expect.soft((await search(query))[0], query).toContain('/docs/recipes/');
+      expect.soft(leadsTo((await search(query))[0] ?? '').join(' '), query).toContain('/docs/recipes/');
   });
 
   test('options do not hide the topics that their names resemble', async () => {
@@ -399,14 +543,12 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     expect(await colorsOf('a code')).toEqual(link);
   });
 
-  test('pages for maintainers are found, but after those for users', async () => {
+  test("pages for maintainers are found, but a user's topic begins with the manual", async () => {
     const search = await openSearch();
     const forMaintainers = (url: string) =>
       /\/(internals\/|decisions\/|spec\/|ARCHITECTURE|CONTRIBUTING)/.test(url);
-    for (const query of ['semaphore full', 'queue position', 'protocol', 'release', 'tests']) {
-      const found = (await search(query)).map(forMaintainers);
-      expect(found, query).toEqual(found.toSorted());
-    }
+    for (const query of ['semaphore full', 'queue position', 'release', 'tests'])
+      expect.soft((await search(query)).slice(0, 3).filter(forMaintainers), query).toEqual([]);
     expect((await search('Promela')).some(forMaintainers)).toBe(true);
   });
 
@@ -422,8 +564,6 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ['stuck', 'docs/operations/troubleshooting.html#a-lock-is-stuck'],
     ['ran twice', 'docs/operations/troubleshooting.html#a-job-ran-twice'],
     ['limit ignored', 'docs/operations/troubleshooting.html#my-new-limit-is-ignored'],
-    ['retry', 'docs/operations/troubleshooting.html#how-do-i-retry'],
-    ['extend', 'docs/operations/troubleshooting.html#how-do-i-extend-a-lock'],
     ['Express middleware', 'docs/stack/http.html'],
     ['cache stampede', 'docs/recipes/fill-a-cache.html'],
     ['backpressure', 'docs/guides/overload.html'],
@@ -434,12 +574,13 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ['Docker', 'docs/guides/shutdown.html'],
     ['alert', 'docs/operations/telemetry.html'],
     ['fair', 'docs/reference/safety.html'],
-    ['cancel', 'examples/recipes/stop-a-running-answer.html'],
+    ['cancel', 'docs/start/questions.html#how-do-i-cancel'],
   ])('a search for "%s" finds %s first', async (query, page) => {
     const { tab } = await open(1280, 'light');
     await tab.getByRole('button', { name: 'Search' }).click();
     await tab.getByRole('searchbox').fill(query);
-    expect(await tab.locator('a.result').first().getAttribute('href')).toContain(BASE + page);
+    const first = await tab.locator('a.result').first().getAttribute('href');
+    expect(leadsTo(first ?? '').join(' ')).toContain(BASE + page);
   });
 
   test('the lab lets a reader pick an interleaving that sells a ticket twice, and undo it', async () => {

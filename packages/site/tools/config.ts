@@ -15,7 +15,7 @@ import {
 import { search } from './search.ts';
 import { STYLE } from './style.ts';
 
-export function siteConfig({ version, base, outDir, sidebar, lab, targets }: SiteData) {
+export function siteConfig({ version, base, outDir, sidebar, lab, targets, messages }: SiteData) {
   return defineConfig({
     title: 'Holdfast',
     description: 'Distributed locks and semaphores for Node.js on Redis and Valkey',
@@ -31,6 +31,8 @@ export function siteConfig({ version, base, outDir, sidebar, lab, targets }: Sit
     ignoreDeadLinks: true,
     markdown: {
       anchor: { slugify: (heading) => slug(heading) },
+      // The comments of the default dark theme are too faint.
+      theme: { light: 'github-light', dark: 'github-dark-default' },
       attrs: { disable: true },
       config(md) {
         githubMarkdown(md);
@@ -52,7 +54,7 @@ export function siteConfig({ version, base, outDir, sidebar, lab, targets }: Sit
         { text: 'Lab', items: lab.map((item) => ({ ...item, target: '_self' })) },
       ],
       outline: [2, 3],
-      search,
+      search: search(messages),
     },
     vite: { build: { chunkSizeWarningLimit: 2000 } },
   });

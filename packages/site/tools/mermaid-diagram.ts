@@ -4,6 +4,7 @@
 import mermaidUrl from '@mermaid-js/tiny/dist/mermaid.tiny.js?url';
 import { useData } from 'vitepress';
 import { defineComponent, h, onMounted, ref, watch } from 'vue';
+import { keepingTargetInPlace } from './link-target.ts';
 
 /** The global that Mermaid's script defines. Its package has no types. */
 declare const mermaid: {
@@ -45,7 +46,9 @@ export const MermaidDiagram = defineComponent({
       await loadMermaid();
       mermaid.initialize({ startOnLoad: false, ...(isDark.value ? DARK : { theme: 'default' }) });
       const drawing = await mermaid.render(`diagram-${++drawings}`, decodeURIComponent(props.encodedSource));
-      svg.value = drawing.svg;
+      await keepingTargetInPlace(() => {
+        svg.value = drawing.svg;
+      });
     }
     onMounted(draw);
     watch(isDark, draw);

@@ -12,12 +12,26 @@ const CODE = `
     }
   }`;
 
+/** The theme shows Copy only under a mouse pointer. On a touch screen, it has a row above the code. */
+const COPY = `
+  @media (hover: none) {
+    #app .vp-doc div[class*=language-] > button.copy { opacity: 1; top: 4px; right: 4px }
+    #app .vp-doc div[class*=language-] > span.lang { display: none }
+    #app .vp-doc div[class*=language-] > pre { padding-top: 44px }
+  }`;
+
 /** The theme gives all inline code the colour of links. Code inside a link has its own variable. */
 const INLINE_CODE = `
   .vp-doc { --vp-code-color: currentColor }`;
 
-/** On a phone, each row of a table becomes a card. `labelCells` supplies the column names. */
+/**
+ * A table with many columns is set closer. On a phone, each row of a table becomes a card, and `labelCells`
+ * supplies the column names.
+ */
 const TABLES = `
+  @media (min-width: 640px) {
+    #app .vp-doc table:has(th:nth-child(6)) :is(th, td) { padding: 6px 4px; font-size: 13px }
+  }
   @media (max-width: 639px) {
     #app .vp-doc thead { display: none }
     #app .vp-doc :is(tbody, tr, td) { display: block }
@@ -36,4 +50,11 @@ const DIAGRAMS = `
   .vp-doc .diagram svg { margin: auto }
   .vp-doc .diagram p { line-height: inherit }`;
 
-export const STYLE = CODE + INLINE_CODE + TABLES + DIAGRAMS;
+/** A link's target gets the focus only so that Tab continues from there. */
+const TARGETS = `
+  .VPContent[tabindex]:focus, .vp-doc [tabindex="-1"]:focus { outline: none }`;
+
+const NOT_FOUND = `
+  .not-found { max-width: 688px; margin: auto; padding: 64px 24px }`;
+
+export const STYLE = CODE + COPY + INLINE_CODE + TABLES + DIAGRAMS + TARGETS + NOT_FOUND;
