@@ -1,6 +1,7 @@
 /** `holdfast audit`. */
 
 import type { Redis } from 'ioredis';
+import type { Connection } from '../connect/client.ts';
 import { requireScan } from '../connect/endpoint.ts';
 import {
   checkShards,
@@ -72,7 +73,7 @@ export async function audit(options: AuditOptions): Promise<number> {
   const failed = unreachableShards(connections);
   for (const server of servers(connections)) {
     if (connections.length === 1 || server.redis.status === 'ready')
-      await auditServer(server, options, result).catch((error: unknown) => {
+      await auditServer(server, connections, options, result).catch((error: unknown) => {
         tolerate(error, connections);
         failed.push(server.display);
       });
@@ -111,6 +112,7 @@ export async function audit(options: AuditOptions): Promise<number> {
 
 async function auditServer(
   { redis, display }: Server,
+  connections: readonly Connection[],
   options: AuditOptions,
   result: AuditResult,
 ): Promise<void> {
@@ -130,8 +132,9 @@ async function auditServer(
       for (const key of fresh) seen.add(key);
       result.looked += fresh.length;
       const ours = await auditKeys(redis, await observe(observer, fresh, page), rules, result);
+      result.held.push(...(await heldLocks({ redis, connections }, ours, MIN_LONG_HOLD_MS)));
       const unscanned = pattern === '*' ? [] : ours.flatMap(({ key }) => possibleHelperKeys(key));
-      for (const one of await overloadsAmong(redis, [...fresh, ...unscanned]))
+      for (const one of await overloadsAmong({ redis, connections }, [...fresh, ...unscanned]))
         result.overloads.set(one.key, one);
       progress.update(page.looked);
     });
@@ -160,7 +163,6 @@ async function auditKeys(
     result.findings.push(...findings);
   }
   result.findings.push(...(await deadQueues(redis, observed)));
-  result.held.push(...(await heldLocks(redis, ours, MIN_LONG_HOLD_MS)));
   return ours;
 }
 

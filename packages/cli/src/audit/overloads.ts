@@ -1,5 +1,4 @@
 /** Finds overloaded names without `inspect`, since the read-only user of `audit` may not run scripts. */
-import type { Redis } from 'ioredis';
 import { bad, bold, dim } from '../format/color.ts';
 import { visible } from '../format/printable.ts';
 import { OVERLOAD } from '../inspect/overload.ts';
@@ -13,10 +12,10 @@ import {
   offersKeyOf,
   parseHelperKey,
 } from '../internal.ts';
+import { type Servers, type Waiters, waitersIn, waitersText } from './waiters.ts';
 
-export interface Overload {
+export interface Overload extends Waiters {
   readonly key: string;
-  readonly waiting: number;
 }
 
 const DENIED = Symbol('denied');
@@ -31,7 +30,8 @@ export function possibleHelperKeys(key: string): string[] {
 }
 
 /** Checks the queues among these keys. */
-export async function overloadsAmong(redis: Redis, keys: readonly string[]): Promise<Overload[]> {
+export async function overloadsAmong(servers: Servers, keys: readonly string[]): Promise<Overload[]> {
+  const { redis } = servers;
   const queues = keys.flatMap((queue) => {
     const helper = parseHelperKey(queue);
     return helper?.isQueue ? [{ queue, key: helper.mainKey }] : [];
@@ -45,9 +45,8 @@ export async function overloadsAmong(redis: Redis, keys: readonly string[]): Pro
   const found = queues.map(async ({ queue, key }, i) => {
     const members = offers[i];
     if (!Array.isArray(members) || members.length === 0) return [];
-    const [[seconds, micros], waiting, ...ends] = await Promise.all([
+    const [[seconds, micros], ...ends] = await Promise.all([
       redis.time(),
-      redis.zcard(queue),
       redis.zrange(queue, '0', '99', 'WITHSCORES'),
       redis.zrange(queue, '-100', '-1', 'WITHSCORES'),
     ]);
@@ -59,14 +58,15 @@ export async function overloadsAmong(redis: Redis, keys: readonly string[]): Pro
           ? [{ patienceClass: entry.charCodeAt(PATIENCE_CLASS_INDEX), ticket: Number(all[at + 1]) }]
           : [],
       );
-    return isOverloaded(classesGivingUp(members, nowUs), waiters, nowUs) ? [{ key, waiting }] : [];
+    if (!isOverloaded(classesGivingUp(members, nowUs), waiters, nowUs)) return [];
+    return [{ key, ...(await waitersIn(servers, queue, nowUs)) }];
   });
   return (await Promise.all(found)).flat();
 }
 
-export function overloadBlock({ key, waiting }: Overload): string[] {
+export function overloadBlock({ key, ...waiters }: Overload): string[] {
   return [
-    `${bad(OVERLOAD.mark)}  ${bold(visible(key))}  ${dim(`(${waiting} waiting)`)}`,
+    `${bad(OVERLOAD.mark)}  ${bold(visible(key))}  ${dim(`(${waitersText(waiters)})`)}`,
     `  why: ${OVERLOAD.meaning}`,
     `  fix: ${OVERLOAD.fix}`,
     '',
