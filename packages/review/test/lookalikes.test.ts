@@ -263,3 +263,42 @@ end`,
     expect(await faultsOf(file, text)).not.toContain(FAULT);
   });
 });
+
+describe('a list that is popped beside a sound semaphore', () => {
+  const python = (body: string): string => `import redis, uuid
+r = redis.Redis()
+TAKE = """local now = redis.call('TIME')[1]
+redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
+if redis.call('ZCARD', KEYS[1]) >= tonumber(ARGV[2]) then return 0 end
+redis.call('ZADD', KEYS[1], now + 30, ARGV[1]) return 1"""
+def take(token):
+    return r.eval(TAKE, 1, 'holders', token, 5) == 1
+def with_semaphore(work):
+    token = uuid.uuid4().hex
+${body}
+    try:
+        work()
+    finally:
+        r.zrem('holders', token)
+        r.lpush('freed', 1)
+`;
+
+  test('has no permits if a refused caller waits on it, and then tries again', async () => {
+    const body = `    taken = take(token)
+    if not taken and r.blpop('freed', 5):
+        taken = take(token)
+    if not taken:
+        raise TimeoutError()`;
+    expect(await faultsOf('a.py', python(body))).toEqual([]);
+  });
+
+  test.for([
+    [
+      'beside the semaphore',
+      `    if not r.blpop('freed', 5) or not take(token):\n        raise TimeoutError()`,
+    ],
+    ['instead of it', `    if not take(token) and not r.blpop('freed', 5):\n        raise TimeoutError()`],
+  ] as const)('has permits if an item admits the caller %s', async ([, body]) => {
+    expect(await faultsOf('a.py', python(body))).toContain('semaphore-leak');
+  });
+});

@@ -54,6 +54,18 @@ export function refusalAfter(change: Change, events: readonly Event[]): Limit | 
   return next?.what === 'limit' && refuses(next, change) ? next : undefined;
 }
 
+/** A refused caller waits on a list, and then tries again. The items only wake it up, and admit nobody. */
+export function isWakeUp({ change, path: { events } }: Use): boolean {
+  const at = events.indexOf(change);
+  const refusal = events.slice(0, at).findLast((event) => event.what === 'limit');
+  return (
+    change.how === 'permits' &&
+    refusal?.above === true &&
+    refusal.key !== change.key &&
+    events.slice(at).some((event) => isLimitOn(event, refusal.key))
+  );
+}
+
 /** Takes the paths of one entry point. */
 export function usesOf(paths: readonly Path[]): Use[] {
   const context = [...new Set(paths.flatMap(({ events }) => events))].filter(({ key }) => key !== '');
