@@ -1,6 +1,6 @@
 /** Sound code that resembles a bug, each beside the bug that has to be reported. */
 import { describe, expect, test, vi } from 'vitest';
-import { scanFiles } from './project.ts';
+import { scanFiles, UNLOCK } from './project.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -300,5 +300,50 @@ ${body}
     ['instead of it', `    if not take(token) and not r.blpop('freed', 5):\n        raise TimeoutError()`],
   ] as const)('has permits if an item admits the caller %s', async ([, body]) => {
     expect(await faultsOf('a.py', python(body))).toContain('semaphore-leak');
+  });
+});
+
+describe("a lock of Python's standard library, beside an asynchronous Redis lock", () => {
+  const faultsWith = async (name: string, imports: string, make: string): Promise<string[]> => {
+    const { findings } = await scanFiles({
+      'lock.py': `import redis, uuid
+class ${name}:
+    async def acquire(self, timeout=None):
+        self.token = uuid.uuid4().hex
+        return await self.redis.set("lock:job", self.token, nx=True, ex=9)
+    async def release(self):
+        await self.redis.eval(${UNLOCK}, 1, "lock:job", self.token)
+`,
+      'pool.py': `${imports}
+class Pool:
+    def __init__(self):
+        self.guard = ${make}
+    def reset(self):
+        if not self.guard.acquire(timeout=5):
+            raise TimeoutError()
+        try:
+            work()
+        finally:
+            self.guard.release()
+`,
+    });
+    return findings.map(({ fault }) => fault);
+  };
+
+  test.for([
+    ['Lock', 'import threading', 'threading.Lock()'],
+    ['Lock', 'import multiprocessing', 'multiprocessing.Lock()'],
+    ['Lock', 'from threading import Lock', 'Lock()'],
+    ['RedisLock', 'import threading', 'threading.Lock()'],
+    ['RedisLock', 'from threading import Lock', 'Lock()'],
+  ] as const)('is not the class %s after "%s"', async ([name, imports, make]) => {
+    expect(await faultsWith(name, imports, make)).toEqual([]);
+  });
+
+  test.for([
+    ['import lock', 'lock.Lock()'],
+    ['from lock import Lock', 'Lock()'],
+  ] as const)('does not hide the Redis lock after "%s"', async ([imports, make]) => {
+    expect(await faultsWith('Lock', imports, make)).toEqual(['two-holders']);
   });
 });

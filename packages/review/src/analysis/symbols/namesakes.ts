@@ -3,10 +3,17 @@
  * a Redis lock's `Lock(key, ttl)`. `callee.ts` often has only names to go by, and checks its guesses here.
  */
 
-import type { Call, Fn } from '../../syntax/code.ts';
+import type { Call, Fn, Unit } from '../../syntax/code.ts';
 import { words } from '../../vocabulary.ts';
 
 export const isGoMutex = (type: string): boolean => /^\*?sync\.(RW)?Mutex$/.test(type);
+
+/** Whether the call makes a lock of Python's standard library, as `threading.Lock()` does. */
+export function makesPythonMutex({ name, of }: Call, { language, modules }: Unit): boolean {
+  if (language !== 'python' || !/^(R?Lock|(Bounded)?Semaphore|Condition)$/.test(name)) return false;
+  const module = of === undefined ? modules.get(name) : of.is === 'name' ? of.name : undefined;
+  return /^(threading|multiprocessing|asyncio)$/.test(module ?? '');
+}
 
 /** Whether the call certainly passes too few arguments to be a call of this function. */
 export function lacksArguments({ args }: Call, fn: Fn): boolean {
