@@ -14,7 +14,7 @@ let holdfast: Holdfast;
 let losses: unknown[];
 
 beforeEach(() => {
-  holdfast = Holdfast.inMemory({ ttlMs: LONG });
+  holdfast = Holdfast.inMemory({ ttlMs: LONG, cooldownMs: 0 });
   losses = [];
   holdfast.on('lost', (event) => losses.push(event));
 });

@@ -70,7 +70,8 @@ describe('a Response that nobody reads', () => {
 
   it("is cancelled by the caller's signal while its source is silent", async () => {
     const caller = new AbortController();
-    const response = await hold(() => new Response(new ReadableStream()), { signal: caller.signal });
+    const options = { signal: caller.signal, cooldownMs: 0 };
+    const response = await hold(() => new Response(new ReadableStream()), options);
     expect(await isFreeAfter(5_000)).toBe(false);
     caller.abort(new Error('gone'));
     expect(await isFreeAfter(1_100)).toBe(true);
