@@ -163,6 +163,21 @@ it("a semaphore's key stays for two days only with narrow key patterns", async (
   ]);
 });
 
+it('with narrow key patterns, nodes on which a holder has restored its slot vote again', async () => {
+  await using peer = await asUser(...NARROW);
+  const name = freshName();
+  const semaphore = peer.holdfast.semaphore(name, { limit: 2 });
+  await using lease = await semaphore.acquire();
+  for (const node of [0, 1]) {
+    await peer.drain();
+    await nodes.server(node).command('DEL', name);
+    await lease.renew();
+    await eventually(async () => (await nodes.each('EXISTS', name)).every((exists) => Number(exists) === 1));
+  }
+  expect(await semaphore.use(() => 'granted')).toBe('granted');
+  expect(await semaphore.inspect()).toMatchObject({ limit: 2, operatorLimit: undefined });
+});
+
 it.each([
   ['narrow key patterns', NARROW],
   ['an emptied script cache', ['~*', '&*', '+@all']],
