@@ -9,6 +9,7 @@ it('keeps polling for the next waiter after a scheduled poll has confirmed an of
   const position = { remainingMs: 60_000, foreign: false, rank: 0, isNew: false };
   const waiter = () => ({
     target,
+    claim: {},
     state: 'queued',
     joined: true,
     lastPosition: { position },
