@@ -60,6 +60,8 @@ describe.each<[string, (chat: Chat, signal: AbortSignal) => Body]>([
 describe('there is no cooldown', () => {
   it.each<[string, () => Body]>([
     ['a body of bytes', () => new Response('all')],
+    ['a web stream that ignores the signal', () => new ReadableStream({ pull: (to) => to.enqueue('more') })],
+    ['a PassThrough that ignores the signal', () => new PassThrough()],
     ['a web stream that has closed', () => new ReadableStream({ start: (to) => to.close() })],
     ['a web stream that waits for its clean-up', () => new ReadableStream({ cancel: () => sleep(200) })],
     ["a generator's Node stream", () => Readable.from(['all'])],

@@ -70,8 +70,7 @@ describe('a Response that nobody reads', () => {
 
   it("is cancelled by the caller's signal while its source is silent", async () => {
     const caller = new AbortController();
-    const options = { signal: caller.signal, cooldownMs: 0 };
-    const response = await hold(() => new Response(new ReadableStream()), options);
+    const response = await hold(() => new Response(new ReadableStream()), { signal: caller.signal });
     expect(await isFreeAfter(5_000)).toBe(false);
     caller.abort(new Error('gone'));
     expect(await isFreeAfter(1_100)).toBe(true);

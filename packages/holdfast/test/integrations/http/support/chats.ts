@@ -11,6 +11,7 @@ export class Chat {
   /** Yields one chunk, and goes on once `signal` aborts. */
   async *words(signal: AbortSignal): AsyncGenerator<Buffer> {
     try {
+      signal.throwIfAborted();
       yield Buffer.from('word');
       if (!signal.aborted) await once(signal, 'abort');
       signal.throwIfAborted();
