@@ -161,8 +161,13 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
     for (const [key, least] of Object.entries({ ArrowDown: 1, PageDown: 300, End: 1_200 })) {
       // The keys reach the view from anywhere outside the list.
       await tab.getByRole('button', { name: 'contended' }).focus();
+      // Chromium may drop a key that comes while it is still scrolling for the last one.
+      const scroll = await view.evaluateHandle((one) => ({
+        ended: new Promise((resolve) => one.addEventListener('scrollend', resolve, { once: true })),
+      }));
       await tab.keyboard.press(key);
-      await expect.poll(top, PATIENTLY).toBeGreaterThan(least);
+      await scroll.evaluate(({ ended }) => ended.then(() => {}));
+      expect(await top()).toBeGreaterThan(least);
     }
     expect(await tab.locator('.list').evaluate((one) => one.scrollTop)).toBe(0);
     await tab.keyboard.press('Escape');
