@@ -11,9 +11,9 @@ export class Chat {
   /** Yields one chunk, and goes on once `signal` aborts. */
   async *words(signal: AbortSignal): AsyncGenerator<Buffer> {
     try {
-      signal.throwIfAborted();
+      const aborted = signal.aborted || once(signal, 'abort');
       yield Buffer.from('word');
-      if (!signal.aborted) await once(signal, 'abort');
+      await aborted;
       signal.throwIfAborted();
     } finally {
       this.stopping.resolve();
