@@ -130,6 +130,16 @@ const redisSemaphore: Program = ({ semaphore: library }, clients, pick) => {
   );
   const isQuorum = clients.length > 1;
   const objects: { lock: Any; key: unknown; isNew: boolean }[] = [];
+  const releasedByOther = new Set<object>();
+  /** Only our `isAcquired` follows the release by another object with the same identifier. */
+  const isAcquiredAfter = (object: Any, method: string, result: unknown) => {
+    const { lock, key } = object;
+    if (method === 'release')
+      for (const other of objects)
+        if (other.key === key && other.lock.identifier === lock.identifier) releasedByOther.add(other);
+    if (method !== 'stopRefresh' && result !== false) releasedByOther.delete(object);
+    return releasedByOther.has(object) ? 'may differ' : lock.isAcquired;
+  };
   const create = (key: unknown, more: object) => {
     const lock = new library[isQuorum ? `Redlock${kind}` : kind](
       isQuorum ? clients : clients[0],
@@ -176,7 +186,8 @@ const redisSemaphore: Program = ({ semaphore: library }, clients, pick) => {
       object.isNew || (kind === 'Mutex' && !isQuorum) ? pick('acquire', 'tryAcquire') : 'stopRefresh';
     const method = choice === 'new' ? acquires : pick(acquires, 'release');
     object.isNew = false;
-    return [kind, choice, method, await object.lock[method](), object.lock.isAcquired];
+    const result = await object.lock[method]();
+    return [kind, choice, method, result, isAcquiredAfter(object, method, result)];
   };
 };
 
