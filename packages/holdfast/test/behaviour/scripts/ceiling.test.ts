@@ -74,6 +74,16 @@ describe.each([
     expect(await served()).toEqual([NEXT]);
   });
 
+  test('a higher version serves the waiters that it raises, behind one with their limit and no version', async () => {
+    await ask(LOW, 1, 0);
+    const raised = [`${caller('a', 1)}_1`, `${caller('b', 1)}_1`];
+    const waiters = [caller('first', 1), ...raised].flatMap((who, i) => [BACKLOG_AT + i, entry(who)]);
+    await command('ZADD', 'queue', ...waiters);
+    await ask(`${HIGH}_1`, 2, 1, '', '', '1');
+    await ask(`${caller('new', 9)}_2`, 9, 8, '', '', '2');
+    expect(await served()).toEqual(raised);
+  });
+
   test('a poll raises the stored limit, but only a call lowers it', async () => {
     const waiter = caller('waiter', 1);
     await ask(LOW, 1, 0);
