@@ -1,0 +1,40 @@
+/** Nodes that are replaced one after another learn from the others whom a semaphore's limit raises. */
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { SemaphoreOptions } from '../../src/index.ts';
+import { freshName, Nodes } from './support/nodes.ts';
+
+const OLD = { limit: 2, limitVersion: 1 };
+const CURRENT = { limit: 3, limitVersion: 2 };
+const SCRIPT = { limit: 12 };
+
+let nodes: Nodes;
+beforeAll(async () => {
+  nodes = await Nodes.start();
+}, 60_000);
+afterAll(() => nodes[Symbol.asyncDispose]());
+
+/** A step is a call with these options, or an operator's limit. `repairs` meets each empty node first. */
+it.each<{ steps: (SemaphoreOptions | number)[]; repairs: SemaphoreOptions; admitted: number }>([
+  { steps: [CURRENT, SCRIPT], repairs: OLD, admitted: 2 },
+  { steps: [CURRENT, SCRIPT], repairs: {}, admitted: 2 },
+  { steps: [CURRENT, SCRIPT, 5], repairs: OLD, admitted: 2 },
+  { steps: [CURRENT, SCRIPT, 5, CURRENT], repairs: OLD, admitted: 2 },
+  { steps: [CURRENT], repairs: {}, admitted: 3 },
+  { steps: [CURRENT, 5], repairs: OLD, admitted: 5 },
+])('an old limitVersion keeps its limit: %j', async ({ steps, repairs, admitted }) => {
+  await using peer = await nodes.open();
+  const name = freshName('copied');
+  const semaphore = (options?: SemaphoreOptions) => peer.holdfast.semaphore(name, options);
+  const run = async (step: SemaphoreOptions | number) => {
+    await (typeof step === 'number' ? semaphore().setLimit(step) : semaphore(step).use(() => {}));
+    await peer.drain();
+  };
+  for (const step of steps) await run(step);
+  for (const node of [0, 1, 2]) {
+    await nodes.server(node).command('DEL', name);
+    await run(repairs);
+  }
+  const held = await Promise.all(Array.from({ length: admitted }, () => semaphore(OLD).acquire()));
+  expect(await semaphore(OLD).tryAcquire()).toBeUndefined();
+  await Promise.all(held.map((lease) => lease.release()));
+});
