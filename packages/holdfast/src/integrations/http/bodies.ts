@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { streamKindOf } from '../../util/stream-kind.ts';
 import { expectBody } from '../streams/pipes.ts';
 import { type Progress, progressOfPipes, showsItsEnd } from '../streams/progress.ts';
-import type { NodeResponse } from '../streams/response-end.ts';
+import { isDisconnected, type NodeResponse } from '../streams/response-end.ts';
 import { isByteStream } from '../streams/web-streams.ts';
 
 export class Body {
@@ -34,6 +34,16 @@ export class Body {
   /** Call this if the handler leaves the answer to work that it does not await. */
   setPending(): void {
     this.assumed = 'unknown';
+  }
+
+  /**
+   * For a response that has just ended: whether its client has left before a stream was sent. Koa calls `end`
+   * if it finds the connection closing, so such a response looks complete.
+   */
+  get isCutShort(): boolean {
+    const { node, web, response } = this;
+    const hasStream = node?.readableEnded === false || web !== undefined;
+    return hasStream && isDisconnected(response) && !response.writableFinished;
   }
 
   /**

@@ -1,5 +1,5 @@
 /** After a client has left, a route's lock outlasts the clean-up of its body, for every kind of body. */
-import { createServer } from 'node:http';
+import { createServer, get } from 'node:http';
 import { PassThrough, pipeline, Readable, Stream } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -207,6 +207,44 @@ describe('a body that does not show its end', () => {
     const send = await serve(await APPS[name](load(MODULES[name]), route, undefined, { load }));
     expect(await (await send()).answer).toMatchObject({ body: 'ab', isComplete: true });
     await eventually(isFree);
+  });
+});
+
+describe.each(['end', 'error'])('a client that leaves as the handler returns, with an %s,', (event) => {
+  /** The handler goes on when the socket has the news, which is before the response closes. */
+  async function leaveEarly(name: Framework, way: Way) {
+    const state = await setUp(
+      name,
+      async (to, chat, signal) => {
+        await new Promise((resolve) => (to.raw ?? to.res).socket.once(event, resolve));
+        return way(to, chat, signal);
+      },
+      LONG,
+    );
+    const { route, leases } = state;
+    const module = load(MODULES[name]);
+    const listener =
+      name === 'koa' ? new module().use(route).callback() : (await module().get('/', route).ready()).routing;
+    const request = get(await listen(createServer(listener))).on('error', () => {});
+    await eventually(() => leases.length > 0);
+    if (event === 'end') request.destroy();
+    else request.socket?.resetAndDestroy();
+    return state;
+  }
+
+  it.each(SHOWING_NOTHING.filter(([, title]) => /PassThrough|a Response/.test(title)))(
+    '%s: stops %s under the lock',
+    async (name, _, way) => {
+      const { leases, isFree } = await leaveEarly(name, way);
+      await eventually(async () => leases[0]?.signal.aborted || (await isFree()));
+      await sleep(30);
+      expect([await isFree(), leases[0]?.signal.aborted]).toEqual([false, true]);
+    },
+  );
+
+  it('koa: causes no cooldown for a value', async () => {
+    const { isFree } = await leaveEarly('koa', (ctx) => (ctx.body = 'all'));
+    expect(await eventually(isFree)).toBe(true);
   });
 });
 
