@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type LinkTargets, sitePath } from './links.ts';
+import { type Mention, readMentions } from './mentions.ts';
 import type { NavGroup, NavItem } from './navigation.ts';
 import { ROOT, runVitePress, TOOLS } from './tools.ts';
 
@@ -17,7 +18,12 @@ export interface SiteData {
   readonly messages: Readonly<Record<string, readonly string[]>>;
 }
 
-export async function buildSite(pages: ReadonlyMap<string, string>, data: SiteData): Promise<void> {
+export interface ConfigData extends SiteData {
+  readonly mentions: Readonly<Record<string, readonly Mention[]>>;
+}
+
+export async function buildSite(pages: ReadonlyMap<string, string>, site: SiteData): Promise<void> {
+  const data: ConfigData = { ...site, mentions: readMentions(pages) };
   // Inside tools/, so that the compiled pages can import Vue.
   const stage = mkdtempSync(join(TOOLS, 'stage-'));
   try {

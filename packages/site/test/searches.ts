@@ -107,3 +107,20 @@ export const SEARCHES: Readonly<Record<string, readonly string[]>> = {
   'reference/errors.html#HOLDFAST_POLLING': ['(node:4242) [HOLDFAST_POLLING] HoldfastWarning:'],
   'reference/errors.html#why-a-lease-was-lost': ['AbortError: The operation was aborted'],
 };
+
+/** Other pages have these words too, so the address may be the second or third result. */
+export const AMBIGUOUS: ReadonlySet<string> = new Set([
+  'leader election',
+  'stale-while-revalidate',
+  'load shedding',
+  'heartbeat',
+  'CROSSSLOT',
+  "ReplyError: CROSSSLOT Keys in request don't hash to the same slot",
+  "READONLY You can't write against a read only replica.",
+  "NOPERM User app has no permissions to run the 'evalsha' command",
+  'MOVED 3999 127.0.0.1:6381',
+  'CLUSTERDOWN The cluster is down',
+  'WRONGTYPE Operation against a key holding the wrong kind of value',
+  'Command timed out',
+  'The client is closed',
+]);

@@ -14,7 +14,7 @@ import { deadLinks } from '../src/dead-links.ts';
 import { serveSite } from '../src/serve.ts';
 import { ROOT, TOOLS } from '../src/tools.ts';
 import { realErrors } from './real-errors.ts';
-import { SEARCHES } from './searches.ts';
+import { AMBIGUOUS, SEARCHES } from './searches.ts';
 
 const BASE = '/holdfast/';
 const BUILD_TIMEOUT_MS = 600_000;
@@ -287,7 +287,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     test('from another page, once Mermaid has been loaded', async () => {
       const { tab } = await open(width, 'light');
       await tab.locator('.diagram svg').waitFor();
-      await choose(tab, 'Concepts Terms', '#terms');
+      await choose(tab, 'glossary', '#terms');
       await tab.locator('#terms').waitFor();
       await expectLanded(tab, 'terms');
     });
@@ -442,13 +442,13 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       expect.soft((await search(name))[0]?.split('#')[1]).toBe(`option-${name}`);
   });
 
-  test('a term or error from elsewhere leads to its page from the first three results', {
+  test('a term or error from elsewhere leads to its page from the first result', {
     timeout: 600_000,
   }, async () => {
     const search = await openSearch();
     for (const [address, queries] of Object.entries(SEARCHES))
       for (const query of queries) {
-        const pages = (await search(query)).slice(0, 3).flatMap(leadsTo);
+        const pages = (await search(query)).slice(0, AMBIGUOUS.has(query) ? 3 : 1).flatMap(leadsTo);
         expect.soft(pages.join(' '), query).toContain(`/${pathOf(address)}`);
       }
   });
@@ -460,6 +460,12 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       for (const text of [error.message, String(error.stack), inspect(error)])
         expect.soft(entries, text).toContain((await search(text))[0]?.split('#')[1]);
     }
+  });
+
+  test("an error that begins with an option's name finds that option first", async () => {
+    const search = await openSearch();
+    const error = (await realErrors()).find(({ message }) => message.startsWith('prefix: required'));
+    expect((await search(String(error?.message)))[0]).toMatch(/#option-prefix$/);
   });
 
   test('the search box takes a long error whole', async () => {
@@ -477,6 +483,10 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       ["process won't exit", 'operations/troubleshooting.html#the-process-does-not-exit'],
       ['how long should the ttl be', 'start/timeouts'],
       ['stop two people editing the same document', 'recipes/hold-a-document-or-seat'],
+      ['getting started', 'start/questions.html#is-there-a-quick-start'],
+      ['worker died while holding a lock', 'start/timeouts.html#the-life-of-a-lease'],
+      ['run shell script under lock', 'tools/run'],
+      ['nestjs cron runs on every instance', 'stack/nestjs.html#scheduled-jobs'],
       ['how does continuous integration work', 'internals/maintaining'],
     ] as const)
       expect
@@ -506,6 +516,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     const search = await openSearch();
     for (const query of ['electing leaders', 'throttli'])
       expect.soft(leadsTo((await search(query))[0] ?? '').join(' '), query).toContain('/docs/recipes/');
+    expect((await search('runni')).length).toBeGreaterThan(5);
   });
 
   test('options do not hide the topics that their names resemble', async () => {

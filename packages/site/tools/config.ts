@@ -1,7 +1,7 @@
 /** The VitePress configuration. src/build.ts supplies the parts that depend on the pages. */
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
-import type { SiteData } from '../src/build.ts';
+import type { ConfigData } from '../src/build.ts';
 import {
   anchorCodes,
   anchorOptions,
@@ -15,7 +15,8 @@ import {
 import { search } from './search.ts';
 import { STYLE } from './style.ts';
 
-export function siteConfig({ version, base, outDir, sidebar, lab, targets, messages }: SiteData) {
+export function siteConfig(data: ConfigData) {
+  const { version, base, outDir, sidebar, lab, targets } = data;
   return defineConfig({
     title: 'Holdfast',
     description: 'Distributed locks and semaphores for Node.js on Redis and Valkey',
@@ -54,7 +55,7 @@ export function siteConfig({ version, base, outDir, sidebar, lab, targets, messa
         { text: 'Lab', items: lab.map((item) => ({ ...item, target: '_self' })) },
       ],
       outline: [2, 3],
-      search: search(messages),
+      search: search(data),
     },
     vite: { build: { chunkSizeWarningLimit: 2000 } },
   });

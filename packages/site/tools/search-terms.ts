@@ -7,8 +7,9 @@
 export function tokenize(text: string, field?: string): string[] {
   const wordsOf = (part: string): string[] =>
     part
+      // Indexed text is HTML.
+      .replace(/&#?\w+;/g, ' ')
       .replace(/\b\w+n['’]t\b|\bcannot\b/gi, 'not')
-      .replace(/(?<=\w)['’](s|m|re|ve|ll|d)\b/gi, '')
       .match(/[\p{L}\p{N}_]+/gu) ?? [];
   const phrasesOf = (line: string): string[] =>
     wordsOf(line.replace(/\d[\d\W]*/g, '0 '))
@@ -21,14 +22,11 @@ export function tokenize(text: string, field?: string): string[] {
   if (field === 'messages') return text.split('\n').flatMap(phrasesOf);
   if (field) return words;
 
-  // A pasted error is identified by its code, such as NOAUTH. Its names and addresses would only mislead.
-  const code = /\b\w*HOLDFAST_[A-Z_]+/.exec(text)?.[0];
-  if (code) return [`=${code}`, code];
-  const capitals = words.filter((word) => /^[A-Z]{5,}$/.test(word));
-
   const stopWords = `a about after all am an and any are at be been but by can could did do does for from get
     gets getting had has have how i if in into is it its me my of on or our should so that the their there this
     to us was we were what when where whether which while why will with would you your`.split(/\s+/);
   const meaningful = words.filter((word) => !stopWords.includes(word.toLowerCase()));
-  return [...new Set([whole, ...phrasesOf(text), ...(capitals.length > 0 ? capitals : meaningful)])];
+  // A code, such as NOAUTH, says more about a pasted error than its other words. A repeated term counts more.
+  const codes = words.filter((word) => /^[A-Z_]{5,}$/.test(word)).flatMap((word) => Array(20).fill(word));
+  return [...new Set([whole, ...phrasesOf(text), ...meaningful]), ...codes];
 }
