@@ -18,6 +18,7 @@ export interface SiteData {
   readonly messages: Readonly<Record<string, readonly string[]>>;
 }
 
+/** @public for the configuration in tools/, which the check for unused code does not read */
 export interface ConfigData extends SiteData {
   readonly mentions: Readonly<Record<string, readonly Mention[]>>;
 }
