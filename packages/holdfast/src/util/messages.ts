@@ -39,7 +39,7 @@ export function otherCopyText(what: string): string {
  * meantime.
  */
 export function longScriptText(what: string): string {
-  return `${what} blocks the server for 20 ms or more; use smaller batches`;
+  return `${what} blocks the server for all its other clients; use smaller batches`;
 }
 
 export function noLimitText(): string {
