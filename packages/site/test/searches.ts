@@ -41,7 +41,7 @@ export const SEARCHES: Readonly<Record<string, readonly string[]>> = {
   'guides/several-locks': ['MultiLock', 'recursive lock', 'recursive mutex', 'multiple locks'],
   'guides/pass-a-lock': ['Inngest', 'durable execution'],
   'guides/several-locks.html#shared-queues-and-batches': ['DataLoader'],
-  'guides/read-write': ['RWMutex', 'rwlock'],
+  'guides/read-write': ['RWMutex', 'rwlock', 'read write lock'],
   'guides/transactions': ['optimistic locking', 'compare and swap'],
   'guides/overload': ['load shedding'],
   'guides/redlock': ['high availability', 'clock drift'],

@@ -28,5 +28,7 @@ export function tokenize(text: string, field?: string): string[] {
   const meaningful = words.filter((word) => !stopWords.includes(word.toLowerCase()));
   // A code, such as NOAUTH, says more about a pasted error than its other words. A repeated term counts more.
   const codes = words.filter((word) => /^[A-Z_]{5,}$/.test(word)).flatMap((word) => Array(20).fill(word));
-  return [...new Set([whole, ...phrasesOf(text), ...meaningful]), ...codes];
+  // A few words are a topic and not a pasted error, even if messages contain them, as with "read write lock".
+  const phrases = words.length > 4 ? phrasesOf(text) : [];
+  return [...new Set([whole, ...phrases, ...meaningful]), ...codes];
 }
