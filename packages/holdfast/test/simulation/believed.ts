@@ -67,6 +67,11 @@ export class Believed {
     this.capacities.set(of, Math.max(capacity, this.capacityOf(of)));
   }
 
+  /** An operator's change may admit waiters that a holder has kept out until now, so that time was not idle. */
+  overridden(): void {
+    if ([...this.holds].some((hold) => this.isValid(hold))) this.idleSince = this.time.now;
+  }
+
   /** Picks a lease to force-release. */
   force(random: () => number): Claim | undefined {
     const holds = [...this.holds];
