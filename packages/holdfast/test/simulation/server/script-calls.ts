@@ -118,7 +118,7 @@ export const semaphoreCalls: readonly Make[] = [
   call(scripts.semaphoreRenew, [NAME], (me, choice) => [
     ...[me.holder, permitsOf(choice), me.token || '0', TTL_MS],
   ]),
-  call(scripts.semaphoreLimit, semaphoreKeys, (_, { count }) => [String(count)]),
+  call(scripts.semaphoreLimit, semaphoreKeys, (me, { count }) => [String(count), me.stamp]),
   call(scripts.semaphoreInspect, semaphoreKeys, () => ['0', '1000']),
 ];
 

@@ -1,0 +1,71 @@
+/** The calls of operators keep their order, although a broken connection may deliver a request late. */
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Holdfast } from '../../../src/index.ts';
+import { sharedServer } from '../../suites/shared-server.ts';
+import { freshName } from '../support/server.ts';
+
+const server = sharedServer();
+
+/** An operator's own process. `change` resolves with a function that delivers its requests once more. */
+function operator(name: string) {
+  const client = new Redis(server.url);
+  const holdfast = new Holdfast(client, { prefix: false });
+  onTestFinished(() => holdfast.close().finally(() => client.disconnect()));
+  const semaphore = holdfast.semaphore(name);
+  const sent = vi.spyOn(client, 'sendCommand');
+  async function change(limit: number | undefined, { aheadMs = 0 } = {}) {
+    await semaphore.inspect();
+    sent.mockClear();
+    using _clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + aheadMs);
+    await (limit === undefined ? semaphore.removeLimit() : semaphore.setLimit(limit));
+    const requests = sent.mock.calls.map(([{ name, args }]) => ({ name, args: args.map(String) }));
+    expect(requests).not.toEqual([]);
+    return async () => {
+      for (const { name, args } of requests) await client.call(name, args);
+    };
+  }
+  return { holdfast, semaphore, change };
+}
+
+const CHANGES = [
+  { first: undefined, second: 1, gets: 1 },
+  { first: 4, second: 1, gets: 1 },
+  { first: 1, second: 4, gets: 4 },
+  { first: 1, second: undefined, gets: 5 },
+];
+
+test.each(CHANGES.flatMap((row) => [0, 60_000, -60_000].map((aheadMs) => ({ ...row, aheadMs }))))(
+  'a late copy of the limit $first, from a clock $aheadMs ms ahead, leaves the later limit $second',
+  async ({ first, second, gets, aheadMs }) => {
+    const name = freshName();
+    const [one, other] = [operator(name), operator(name)];
+    await other.holdfast.semaphore(name, { limit: 5 }).use(() => {});
+    const deliverAgain = await one.change(first, { aheadMs });
+    await other.change(second);
+    expect((await other.semaphore.inspect()).limit).toBe(gets);
+    await deliverAgain();
+    expect((await other.semaphore.inspect()).limit).toBe(gets);
+  },
+);
+
+test('a late copy does not restore a limit that a higher limitVersion has ended', async () => {
+  const name = freshName();
+  const { holdfast, semaphore, change } = operator(name);
+  await holdfast.semaphore(name, { limit: 5, limitVersion: 1 }).use(() => {});
+  const deliverAgain = await change(9);
+  await holdfast.semaphore(name, { limit: 2, limitVersion: 2 }).use(() => {});
+  await deliverAgain();
+  expect((await semaphore.inspect()).limit).toBe(2);
+});
+
+test.each([0, 60_000])(
+  'the last of 1,000 simultaneous calls wins, after a clock %i ms ahead',
+  async (aheadMs) => {
+    const name = freshName();
+    await operator(name).change(1, { aheadMs });
+    const { semaphore } = operator(name);
+    await Promise.all(Array.from({ length: 1_000 }, (_, i) => semaphore.setLimit(i + 1)));
+    expect((await semaphore.inspect()).limit).toBe(1_000);
+  },
+);
