@@ -55,7 +55,7 @@ export class LeaseTable implements Subject {
   readonly key: string;
 
   constructor(
-    protected readonly server: TableServer,
+    private readonly server: TableServer,
     private readonly driver: TableDriver,
     readonly name: string,
     private readonly keys: readonly [leases: string, queue: string, offers: string],

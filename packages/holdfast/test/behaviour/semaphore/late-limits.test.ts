@@ -69,3 +69,14 @@ test.each([0, 60_000])(
     expect((await semaphore.inspect()).limit).toBe(1_000);
   },
 );
+
+test("the retry of a call does not overtake its instance's next one", async () => {
+  const name = freshName();
+  const [one, other] = [operator(name), operator(name)];
+  await other.semaphore.inspect();
+  // Both instances begin with the same stamp, so only the first of the two calls is refused.
+  using _clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now());
+  await one.semaphore.setLimit(5);
+  await Promise.all([other.semaphore.setLimit(9), other.holdfast.semaphore(name).setLimit(1)]);
+  expect((await one.semaphore.inspect()).limit).toBe(1);
+});
