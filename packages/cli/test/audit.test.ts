@@ -114,6 +114,27 @@ const TABLE: readonly Row[] = [
     flagged: [],
   },
   {
+    title: "Holdfast: idle semaphores with an operator's limit, a removed one, or a version",
+    fill: async () => {
+      const holdfast = new Holdfast(redis, { prefix: false });
+      onCleanup(() => holdfast.close());
+      const used = async (name: string, options: object) => {
+        const semaphore = holdfast.semaphore(`lock:${name}`, { limit: 3, ...options });
+        await semaphore.use(() => {});
+        return semaphore;
+      };
+      for (const [i, options] of [{}, { slots: true }, { limitVersion: 7 }].entries()) {
+        await used(`idle:${i}`, options);
+        await (await used(`capped:${i}`, options)).setLimit(2);
+        const removed = await used(`removed:${i}`, options);
+        await removed.setLimit(2);
+        await removed.removeLimit();
+      }
+      await holdfast.semaphore('lock:unused', { limit: 3, limitVersion: 7 }).setLimit(2);
+    },
+    flagged: [],
+  },
+  {
     title: 'hand-written: SET NX PX with a random value',
     fill: () => redis.set('lock:import', randomBytes(20).toString('hex'), 'PX', 10_000, 'NX'),
     flagged: [],

@@ -26,7 +26,7 @@ const UNKNOWN = 'hand-written, or a library that cannot be told';
 const VALUE_ALONE = 'its value alone';
 const NAME_ALONE = 'its name alone';
 /** Members of the sorted sets in which Holdfast keeps semaphores and read-write locks. */
-const HOLDFAST_MEMBER = /^(?:#(?:limit|weight|token)$|[=^+]?hf1-)/;
+const HOLDFAST_MEMBER = /^(?:#(?:limit|weight|token|last|changed)$|[=^+]?hf1-)/;
 const IDLE_MS = 600_000;
 const STALE_MS = 86_400_000;
 
