@@ -3,7 +3,7 @@ import type { Holdfast } from '../../src/index.ts';
 import { type Deployment, type Link, LONG_TIMEOUT_MS } from './deployment.ts';
 import { History } from './history.ts';
 import { type Disturbance, INSTANCES, type Scenario, type Setup } from './scenario.ts';
-import { now } from './time.ts';
+import { now, sleep } from './time.ts';
 
 interface Member {
   readonly holdfast: Holdfast;
@@ -45,6 +45,17 @@ export class World<S extends Setup = Scenario> {
 
   member(instance: number): Member {
     return this.#members[instance] as Member;
+  }
+
+  /** Has the instance wait in the queue of a lock that no scenario uses, until it has got the reply. */
+  async queueOnce(instance: number): Promise<void> {
+    const { holdfast, link } = this.member(instance);
+    const lease = await this.#operator.lock('earlier').acquire();
+    const served = holdfast.lock('earlier').use(() => {}, { waitMs: LONG_TIMEOUT_MS });
+    while ((await this.#operator.inspect('earlier')).queueLength === 0)
+      await Promise.race([served, sleep(10)]);
+    await link.roundTrip();
+    await Promise.all([lease.release(), served]);
   }
 
   /** Runs a task in the background. `finish` waits for it and throws its error. */
