@@ -25,7 +25,7 @@ function chunk(content: string, finish_reason: string | null = null): string {
 
 /** With one permit and a long TTL, a request is served only if the one before it has released. */
 async function asProgram(code: string): Promise<string> {
-  const adapter = await installPackages({ '@hono/node-server': '2.2.0', hono: '5.0.9' });
+  const adapter = await installPackages({ '@hono/node-server': '2.2.0', hono: '5.0.10' });
   return `
     import { createServer } from 'node:http';
     import { createRequire } from 'node:module';
