@@ -1,40 +1,57 @@
 /**
  * Orders the `setLimit` and `removeLimit` calls of one instance on one server. Each request has a *stamp*, a
  * time in µs, and `semaphore-limit.lua` ignores it unless that is above the stamp of the last change. So a
- * request that arrives late undoes nothing.
+ * request that arrives late undoes nothing. The clocks matter only if its call has stored no stamp, because it
+ * failed or found no key to remove a limit from.
  */
 
-interface Change {
-  /** The reply to the instance's next change of the same key, if that has begun before this one ended. */
-  next?: Promise<unknown>;
+/** Sends a change. If its stamp is too low, it resolves with the stored one. */
+type Write = (stamp: number, limitVersion: number | undefined) => Promise<unknown>;
+
+interface Request {
+  readonly write: Write;
+  /** `Infinity` once its call has ended, so that it is never sent again. */
+  stamp: number;
+  /** The highest of the overlapping calls, since this request may replace theirs. */
+  readonly limitVersion: number | undefined;
+  readonly reply: Promise<unknown>;
+}
+
+/** The overlapping calls for one key, and the last request for the one that began last. */
+interface Calls {
+  count: number;
+  latest: Request;
 }
 
 export class LimitChanges {
   private lastStamp = 0;
-  /** For each key, its latest change that is in progress. */
-  private readonly pending = new Map<string, Change>();
+  private readonly pending = new Map<string, Calls>();
 
-  /** @param write sends the request. If its stamp is too low, it resolves with the stored one. */
-  apply(key: string, write: (stamp: number) => Promise<unknown>): Promise<unknown> {
-    const change: Change = {};
-    const reply = write(this.stampAbove(0))
-      .then((first) => {
-        const stored = Number(first);
-        // The last change may come from a clock that is ahead. Only a concurrent call can exceed the second
-        // stamp. But a retry would overtake the next change, so that one decides instead.
-        return stored > 0 ? (change.next ?? write(this.stampAbove(stored))) : first;
-      })
-      .finally(() => {
-        if (this.pending.get(key) === change) this.pending.delete(key);
-      });
-    const previous = this.pending.get(key);
-    if (previous !== undefined) previous.next = reply;
-    this.pending.set(key, change);
-    return reply;
+  async apply(key: string, write: Write, limitVersion: number | undefined): Promise<unknown> {
+    const earlierVersion = this.pending.get(key)?.latest.limitVersion;
+    const isHigher = (limitVersion ?? -1) > (earlierVersion ?? -1);
+    const request = this.send(write, isHigher ? limitVersion : earlierVersion, 0);
+    const calls = this.pending.getOrInsert(key, { count: 0, latest: request });
+    calls.latest = request;
+    calls.count++;
+    try {
+      const reply = await request.reply;
+      const stored = Number(reply);
+      if (!(stored > 0)) return reply;
+      // The last change may come from a clock that is ahead. Only a concurrent call can exceed a stamp above
+      // it. A retry would overtake the instance's later calls, so the latest one decides for all.
+      const { latest } = calls;
+      if (latest.stamp <= stored) calls.latest = this.send(latest.write, latest.limitVersion, stored);
+      return await calls.latest.reply;
+    } finally {
+      if (calls.latest.write === write) calls.latest.stamp = Infinity;
+      if (--calls.count === 0) this.pending.delete(key);
+    }
   }
 
-  private stampAbove(stored: number): number {
-    this.lastStamp = Math.max(Date.now() * 1_000, stored + 1, this.lastStamp + 1);
-    return this.lastStamp;
+  private send(write: Write, limitVersion: number | undefined, storedStamp: number): Request {
+    const stamp = Math.max(Date.now() * 1_000, storedStamp + 1, this.lastStamp + 1);
+    this.lastStamp = stamp;
+    return { write, stamp, limitVersion, reply: write(stamp, limitVersion) };
   }
 }

@@ -25,7 +25,7 @@ function operator(name: string) {
       for (const { name, args } of requests) await client.call(name, args);
     };
   }
-  return { holdfast, semaphore, change };
+  return { holdfast, semaphore, change, client, sent };
 }
 
 const CHANGES = [
@@ -79,4 +79,104 @@ test("the retry of a call does not overtake its instance's next one", async () =
   await one.semaphore.setLimit(5);
   await Promise.all([other.semaphore.setLimit(9), other.holdfast.semaphore(name).setLimit(1)]);
   expect((await one.semaphore.inspect()).limit).toBe(1);
+});
+
+test('a call takes effect although its instance always has a later one in progress', async () => {
+  const name = freshName();
+  const ahead = operator(name);
+  await ahead.change(100, { aheadMs: 60_000 });
+  const { semaphore, client, sent } = operator(name);
+  await semaphore.inspect();
+  // A new call begins just before each reply is handled.
+  const calls: Promise<void>[] = [];
+  sent.mockImplementation((command) => {
+    void command.promise.then(() => calls.length < 100 && calls.push(semaphore.setLimit(1)));
+    return Redis.prototype.sendCommand.call(client, command);
+  });
+  await semaphore.setLimit(1);
+  sent.mockRestore();
+  expect(calls.length).toBeGreaterThan(0);
+  expect(calls.length).toBeLessThan(5);
+  expect((await ahead.semaphore.inspect()).limit).toBe(1);
+  await Promise.all(calls);
+});
+
+test.each([0, 60_000])(
+  'a call that the next one replaces still stores its limitVersion, after a clock %i ms ahead',
+  async (aheadMs) => {
+    const name = freshName();
+    const { holdfast, semaphore } = operator(name);
+    await holdfast.semaphore(name, { limit: 5, limitVersion: 1 }).use(() => {});
+    await operator(name).change(4, { aheadMs });
+    const deployed = holdfast.semaphore(name, { limit: 8, limitVersion: 2 });
+    await Promise.all([deployed.setLimit(8), semaphore.setLimit(1)]);
+    await deployed.use(() => {});
+    expect((await semaphore.inspect()).limit).toBe(1);
+  },
+);
+
+/** Holds back the operator's next request until the returned function is called. */
+function holdNext({ client, sent }: ReturnType<typeof operator>) {
+  const held = Promise.withResolvers<void>();
+  sent.mockImplementationOnce((command) => {
+    void held.promise.then(() => Redis.prototype.sendCommand.call(client, command));
+    return command.promise;
+  });
+  return held.resolve;
+}
+
+test('a call whose refusal arrives after the next call has ended sends nothing more', async () => {
+  const name = freshName();
+  const [one, other] = [operator(name), operator(name)];
+  await one.change(9, { aheadMs: 60_000 });
+  await other.semaphore.inspect();
+  const deliver = holdNext(other);
+  const overtaken = other.semaphore.setLimit(7);
+  await other.semaphore.setLimit(4);
+  await one.semaphore.setLimit(1);
+  deliver();
+  await overtaken;
+  expect((await one.semaphore.inspect()).limit).toBe(1);
+});
+
+test('no copy of a change is under way once its call has resolved', async () => {
+  const name = freshName();
+  const [one, other] = [operator(name), operator(name)];
+  await one.change(9, { aheadMs: 60_000 });
+  await other.semaphore.inspect();
+  const deliverEarlier = holdNext(other);
+  const earlier = other.semaphore.setLimit(3);
+  // From here on, the instance's stamps are high enough.
+  using clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 61_000);
+  const deliverLatest = holdNext(other);
+  const latest = other.semaphore.setLimit(20);
+  const deliverCopy = holdNext(other);
+  clock.mockReturnValue(Date.now() + 1_000);
+  deliverEarlier();
+  deliverLatest();
+  await latest;
+  clock.mockRestore();
+  await one.semaphore.setLimit(1);
+  deliverCopy();
+  await earlier;
+  expect((await one.semaphore.inspect()).limit).toBe(1);
+});
+
+test('a refused call whose retry is lost leaves its limitVersion to the callers', async () => {
+  const name = freshName();
+  const [one, other] = [operator(name), operator(name)];
+  const old = one.holdfast.semaphore(name, { limit: 5, limitVersion: 1 });
+  await old.use(() => {});
+  await one.change(20, { aheadMs: 60_000 });
+  await other.semaphore.inspect();
+  const [deliverFirst, deliverRetry] = [holdNext(other), holdNext(other)];
+  other.sent.mockClear();
+  const call = other.holdfast.semaphore(name, { limit: 2, limitVersion: 2 }).setLimit(2);
+  deliverFirst();
+  await expect.poll(() => other.sent.mock.calls.length).toBe(2);
+  await one.holdfast.semaphore(name, { limit: 2, limitVersion: 2 }).use(() => {});
+  const { operatorLimit } = await old.inspect();
+  deliverRetry();
+  await call;
+  expect(operatorLimit).toBeUndefined();
 });
