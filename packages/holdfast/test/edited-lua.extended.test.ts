@@ -1,4 +1,4 @@
-/** Vitest, with this repository's configuration, in a copy whose Lua is edited but not generated. */
+/** Vitest, with this repository's configuration, in a copy whose Lua has been edited. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -44,12 +44,10 @@ function replaceReply(lua: string): void {
   );
 }
 
-test('a single run refuses stale scripts', () => {
+test('a single run has the saved scripts', () => {
   replaceReply("'edit 1'");
-  const { status, stdout, stderr } = spawnSync(process.execPath, [VITEST, 'run'], { cwd, encoding: 'utf8' });
-  expect(stderr).toContain('npm run generate');
-  expect(stdout).not.toContain('ran with');
-  expect(status).toBe(1);
+  const { stdout } = spawnSync(process.execPath, [VITEST, 'run'], { cwd, encoding: 'utf8' });
+  expect(stdout).toContain('ran with edit 1');
 });
 
 test('watch mode runs the saved scripts, and survives a syntax error', {
@@ -75,7 +73,7 @@ test('watch mode runs the saved scripts, and survives a syntax error', {
 
   await runShows('ran with edit 2');
   replaceReply('(');
-  await runShows('the Lua scripts are stale');
+  await runShows('could not build the Lua scripts');
   replaceReply("'edit 3'");
   await runShows('ran with edit 3');
 });
