@@ -1,5 +1,8 @@
 /** Runs before each test file. */
-import { inject } from 'vitest';
+import { afterAll, inject } from 'vitest';
+import { removeTemporaryFolders } from '../../packages/testkit/src/temporary-folder.ts';
 
 const luaError = inject('luaError');
 if (luaError !== undefined) throw new Error(luaError);
+
+afterAll(removeTemporaryFolders);

@@ -1,6 +1,6 @@
 /** The recipe for the AI SDK, with its OpenAI provider and a local server in place of the model. */
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdirSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
@@ -10,7 +10,7 @@ import { Holdfast } from 'holdfast';
 import { locked } from 'holdfast/express';
 import { useForStream } from 'holdfast/http';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../packages/testkit/src/index.ts';
+import { eventually, temporaryFolder } from '../../../packages/testkit/src/index.ts';
 import { linkInto } from './harness/on-demand.ts';
 import { post } from './support/http.ts';
 
@@ -20,10 +20,9 @@ beforeAll(async () => {
   // Below node_modules, so that the recipe finds both the SDK and Holdfast.
   const cache = fileURLToPath(new URL('../../../node_modules/.cache/', import.meta.url));
   mkdirSync(cache, { recursive: true });
-  folder = mkdtempSync(`${cache}ai-`);
+  folder = temporaryFolder(cache);
   await linkInto(folder, 'ai');
   copyFileSync(new URL('../src/on-demand/ai-chat.ts', import.meta.url), `${folder}/ai-chat.ts`);
-  return () => rmSync(folder, { recursive: true });
 }, 360_000);
 
 async function start() {

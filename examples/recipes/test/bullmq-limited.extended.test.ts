@@ -1,18 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, startServer } from '../../../packages/testkit/src/index.ts';
+import { eventually, startServer, temporaryFolder } from '../../../packages/testkit/src/index.ts';
 import { type FleetOptions, SHORT_TTL, startFleet } from './harness/fleet.ts';
 import { linkInto } from './harness/on-demand.ts';
 
 let missing: string | undefined;
 beforeAll(async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-bullmq-'));
+  const folder = temporaryFolder();
   await linkInto(folder, 'bullmq').catch((error) => {
     missing = `BullMQ could not be installed: ${error.message}`;
   });
-  rmSync(folder, { recursive: true });
 }, 360_000);
 beforeEach(({ skip }) => skip(missing !== undefined, missing));
 

@@ -1,8 +1,8 @@
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { closedPort, eventually } from '../../../packages/testkit/src/index.ts';
 import { post, tally } from './support/http.ts';
 import {
@@ -28,7 +28,6 @@ beforeAll(async () => {
   output = await buildApp(build);
 }, 900_000);
 beforeEach(({ skip }) => skip(missing !== undefined, missing));
-afterAll(() => build && rmSync(build.app, { recursive: true }));
 
 type App = Awaited<ReturnType<typeof deploy>>;
 
@@ -52,7 +51,6 @@ describe("Next.js's file tracing", () => {
 
   it('takes only the library along if the package is external', { timeout: 900_000 }, async () => {
     const external = stageApp(build.packages, { serverExternalPackages: ['holdfast'] });
-    onTestFinished(() => rmSync(external.app, { recursive: true }));
     await buildApp(external);
     expect(traced(external)).toEqual(new Set(['holdfast']));
   });

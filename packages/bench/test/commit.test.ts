@@ -1,13 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import { currentCommit } from '../src/commit.ts';
 
 test('names the commit, and marks changed code but not saved results', () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'holdfast-commit-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const cwd = temporaryFolder();
   const settings = ['user.name=Test', 'user.email=test@example.com', 'commit.gpgSign=false'];
   const git = (...args: string[]) =>
     execFileSync('git', [...settings.flatMap((one) => ['-c', one]), ...args], {

@@ -5,10 +5,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
-import { folder, run } from './support/cli.ts';
+import { type RedisProcess, startServer, temporaryFolder } from '../../testkit/src/index.ts';
+import { run } from './support/cli.ts';
 
-const counter = join(folder(), 'counter');
+const counter = join(temporaryFolder(), 'counter');
 let server: RedisProcess;
 beforeAll(async () => {
   server = await startServer();

@@ -3,12 +3,18 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { eventually, isAlive, type RedisProcess, startServer } from '../../testkit/src/index.ts';
-import { folder, run, type Started, start } from './support/cli.ts';
+import {
+  eventually,
+  isAlive,
+  type RedisProcess,
+  startServer,
+  temporaryFolder,
+} from '../../testkit/src/index.ts';
+import { run, type Started, start } from './support/cli.ts';
 
 let server: RedisProcess;
 let redis: Redis;
-const dir = folder();
+const dir = temporaryFolder();
 beforeAll(async () => {
   server = await startServer();
   redis = new Redis(server.url);

@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { eventually, type RedisProcess, startServer } from '../../testkit/src/index.ts';
-import { folder, PROGRAM } from './support/cli.ts';
+import { eventually, type RedisProcess, startServer, temporaryFolder } from '../../testkit/src/index.ts';
+import { PROGRAM } from './support/cli.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const execute = promisify(execFile);
@@ -25,7 +25,7 @@ const examples = pages.flatMap((page) => {
 });
 
 let server: RedisProcess;
-const bin = folder();
+const bin = temporaryFolder();
 beforeAll(async () => {
   server = await startServer();
   writeFileSync(join(bin, 'holdfast'), `#!/bin/sh\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`, {

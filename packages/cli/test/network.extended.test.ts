@@ -12,13 +12,14 @@ import {
   startSentinel,
   startServer,
   type TcpProxy,
+  temporaryFolder,
 } from '../../testkit/src/index.ts';
 import { replaceDeadConnections } from '../src/connect/liveness.ts';
 import { servers as nodesOf } from '../src/connect/servers.ts';
 import { connectSession } from '../src/connect/session.ts';
-import { folder, type Started, start } from './support/cli.ts';
+import { type Started, start } from './support/cli.ts';
 
-const dir = folder();
+const dir = temporaryFolder();
 const urlOf = ({ port }: TcpProxy): string => `redis://127.0.0.1:${port}`;
 
 /** Drops the next request, which leaves its connection half-open. New connections work. */

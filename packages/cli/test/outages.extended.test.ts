@@ -9,15 +9,16 @@ import {
   startProxy,
   startSentinel,
   startServer,
+  temporaryFolder,
 } from '../../testkit/src/index.ts';
-import { folder, run, start } from './support/cli.ts';
+import { run, start } from './support/cli.ts';
 import { addressOf, instanceIn, NAMES, takeOver, urlOf } from './support/cluster.ts';
 import { doctor } from './support/doctor.ts';
 import { hasTmux, Terminal } from './support/tmux.ts';
 
 const GATE = { timeout: 180_000 };
 const NIGHTLY = { ...GATE, tags: ['nightly'] };
-const files = folder();
+const files = temporaryFolder();
 
 async function expectPartialResults(fail: (server: RedisProcess) => unknown): Promise<void> {
   await using cluster = await startCluster({ replicasPerMaster: 0, requireFullCoverage: false });

@@ -4,12 +4,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type RedisProcess, startServer } from '../../testkit/src/index.ts';
-import { folder } from './support/cli.ts';
+import { type RedisProcess, startServer, temporaryFolder } from '../../testkit/src/index.ts';
 
 const PACKAGE = fileURLToPath(new URL('../../../', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8')) as { version: string };
-const project = folder();
+const project = temporaryFolder();
 const installed = join(project, 'node_modules/holdfast');
 let server: RedisProcess;
 let packed: string;

@@ -6,12 +6,12 @@ import { fileURLToPath } from 'node:url';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { closedPort, type RedisProcess, startServer } from '../../testkit/src/index.ts';
+import { closedPort, type RedisProcess, startServer, temporaryFolder } from '../../testkit/src/index.ts';
 import { listSubcommands } from '../src/completion/completion.ts';
 import { duration } from '../src/format/duration.ts';
 import { EXIT } from '../src/format/exit.ts';
 import { createProgram } from '../src/program.ts';
-import { folder, PROGRAM, run } from './support/cli.ts';
+import { PROGRAM, run } from './support/cli.ts';
 
 const subcommands = listSubcommands(createProgram(async () => {}));
 const NOWHERE = `redis://127.0.0.1:${await closedPort()}`;
@@ -166,7 +166,7 @@ describe('completion', () => {
 
   /** Completes in bash, with nothing on the PATH but `sh` and the given shell scripts. */
   function completer(programs: Record<string, string>): (...words: string[]) => string[] {
-    const bin = folder();
+    const bin = temporaryFolder();
     symlinkSync('/bin/sh', join(bin, 'sh'));
     for (const [name, code] of Object.entries(programs))
       writeFileSync(join(bin, name), `#!/bin/sh\n${code}\n`, { mode: 0o755 });
@@ -188,7 +188,7 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
   test('completes subcommands, options, lock names and commands in bash, without evaluating names', {
     tags: ['extended'],
   }, async () => {
-    const trap = join(folder(), 'ran');
+    const trap = join(temporaryFolder(), 'ran');
     const redis = new Redis(server.url);
     // The synchronous shell calls below block renewals.
     const holdfast = new Holdfast(redis, { prefix: false, ttlMs: 600_000 });
@@ -198,7 +198,7 @@ COMP_WORDBREAKS=:; COMP_WORDS=(holdfast ${words.map((word) => `'${word}'`).join(
     await holdfast.lock(`$(touch ${trap})`).acquire();
     await holdfast.lock('two words').acquire();
     // Cache the CLI's output, since its start-up dominates the test.
-    const names = join(folder(), 'names');
+    const names = join(temporaryFolder(), 'names');
     const complete = completer({
       holdfast: `[ -e ${names} ] || "${process.execPath}" "${PROGRAM}" "$@" --within 1m > ${names}; /bin/cat ${names}`,
       // The script's time limit never expires.

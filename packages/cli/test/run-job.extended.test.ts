@@ -4,20 +4,26 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Holdfast } from 'holdfast';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { eventually, type RedisProcess, startProxy, startServer } from '../../testkit/src/index.ts';
-import { folder, PROGRAM } from './support/cli.ts';
+import {
+  eventually,
+  type RedisProcess,
+  startProxy,
+  startServer,
+  temporaryFolder,
+} from '../../testkit/src/index.ts';
+import { PROGRAM } from './support/cli.ts';
 import { running } from './support/leftovers.ts';
 import { hasTmux, Terminal } from './support/tmux.ts';
 
 let server: RedisProcess;
 let redis: Redis;
 let holdfast: Holdfast;
-const root = folder();
+const root = temporaryFolder();
 
 beforeAll(async () => {
   server = await startServer();
@@ -56,7 +62,7 @@ const STUBBORN = ['sh', '-c', 'sh stubborn.sh; true'];
 
 /** A folder with the scripts, and a lock of the same name. */
 class Site {
-  readonly dir = mkdtempSync(join(root, 'job-'));
+  readonly dir = temporaryFolder();
   readonly name = basename(this.dir);
 
   constructor() {

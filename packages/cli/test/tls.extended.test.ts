@@ -10,11 +10,12 @@ import {
   type RedisProcess,
   startProxy,
   startServer,
+  temporaryFolder,
 } from '../../testkit/src/index.ts';
 import { makeCertificate } from '../../testkit/src/tls-cert.ts';
-import { folder, lineIn, run, start } from './support/cli.ts';
+import { lineIn, run, start } from './support/cli.ts';
 
-const dir = folder();
+const dir = temporaryFolder();
 const stranger = await makeCertificate(dir);
 const identity = ({ certFile, keyFile }: Certificate) => ['--cert', certFile, '--key', keyFile];
 

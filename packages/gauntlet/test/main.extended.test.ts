@@ -1,10 +1,10 @@
 /** Tests only the command line; `npm run gauntlet` runs the scenarios. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import { pageOf } from '../src/report/page.ts';
 
 const MAIN = fileURLToPath(new URL('../dist/main.js', import.meta.url));
@@ -29,10 +29,10 @@ describe('npm run gauntlet', () => {
   });
 
   it('accepts an earlier page or an empty file for --page, but no other file', () => {
-    using folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-gauntlet-'));
+    const folder = temporaryFolder();
     const statusWith = (text: string) => {
-      writeFileSync(join(folder.path, 'page.md'), text);
-      return gauntlet('--list', '--page', join(folder.path, 'page.md')).status;
+      writeFileSync(join(folder, 'page.md'), text);
+      return gauntlet('--list', '--page', join(folder, 'page.md')).status;
     };
     const run = { date: '', seed: 1, full: false, server: '', node: '', clients: [], cores: 1, tookMs: 1 };
     expect([pageOf(run, []), '', '# Notes\n'].map(statusWith)).toEqual([0, 0, 2]);

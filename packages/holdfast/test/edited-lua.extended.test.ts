@@ -1,12 +1,11 @@
 /** Vitest, with this repository's configuration, in a copy whose Lua has been edited. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../../testkit/src/index.ts';
+import { eventually, temporaryFolder } from '../../testkit/src/index.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const VITEST = join(ROOT, 'node_modules/vitest/vitest.mjs');
@@ -29,12 +28,11 @@ const PRINTS_THE_EDIT = `
 let cwd: string;
 
 beforeAll(() => {
-  cwd = mkdtempSync(join(tmpdir(), 'holdfast-stale-lua-'));
+  cwd = temporaryFolder();
   for (const path of COPIED) cpSync(join(ROOT, path), join(cwd, path), { recursive: true });
   for (const path of ['node_modules', '.servers']) symlinkSync(join(ROOT, path), join(cwd, path));
   mkdirSync(join(cwd, 'packages/holdfast/test'));
   writeFileSync(join(cwd, 'packages/holdfast/test/edit.test.ts'), PRINTS_THE_EDIT);
-  return () => rmSync(cwd, { recursive: true });
 });
 
 function replaceReply(lua: string): void {

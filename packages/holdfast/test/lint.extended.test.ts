@@ -1,9 +1,9 @@
 /** Our own lint rule. If a release of Biome stopped matching its pattern, nothing else would fail. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -15,8 +15,8 @@ test.for([
   ['await run(() => { fc.assert(property); });', 1],
   ["import { assert } from 'fast-check'; assert(property);", 1],
 ] as const)("fast-check's assert has to be awaited: %s", ([code, status]) => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-lint-'));
-  const file = join(folder.path, 'a.test.ts');
+  const folder = temporaryFolder();
+  const file = join(folder, 'a.test.ts');
   writeFileSync(file, code);
   const biome = join(ROOT, 'node_modules/.bin/biome');
   const result = spawnSync(biome, ['lint', '--vcs-enabled=false', file], { cwd: ROOT, encoding: 'utf8' });

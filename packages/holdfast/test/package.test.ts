@@ -3,21 +3,12 @@
  * tests the program in it, and that it has nothing else.)
  */
 import { execFile } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const run = promisify(execFile);
@@ -45,7 +36,7 @@ describe('the packed library', () => {
   let folder: string;
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'holdfast-package-'));
+    folder = temporaryFolder();
     const target = join(folder, 'node_modules/holdfast');
     mkdirSync(target, { recursive: true });
     const pack = ['pack', '--pack-destination', folder, '--ignore-scripts'];
@@ -54,10 +45,9 @@ describe('the packed library', () => {
     await run('tar', ['-xzf', join(folder, tarball), '-C', target, '--strip-components=1']);
     symlinkSync(join(ROOT, 'node_modules/@types'), join(folder, 'node_modules/@types'));
   });
-  afterAll(() => folder && rmSync(folder, { recursive: true }));
 
   it.each(MODES)('resolves its types with $title', { tags: ['extended'] }, async ({ file, options }) => {
-    const project = mkdtempSync(join(folder, 'mode-'));
+    const project = temporaryFolder();
     writeFileSync(join(project, file), PROGRAM);
     writeFileSync(join(project, 'package.json'), '{}');
     const strict = {

@@ -1,14 +1,13 @@
 /** A release, in a copy of this repository: what it commits, and what would be published. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-const copy = mkdtempSync(join(tmpdir(), 'holdfast-release-'));
-afterAll(() => rmSync(copy, { recursive: true }));
+const copy = temporaryFolder();
 
 const AUTHOR = {
   GIT_AUTHOR_NAME: 'a',

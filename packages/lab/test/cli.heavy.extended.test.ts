@@ -1,15 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, describe, expect, test } from 'vitest';
-import { closedPort, descendantsOf, isAlive } from '../../testkit/src/index.ts';
+import { describe, expect, test } from 'vitest';
+import { closedPort, descendantsOf, isAlive, temporaryFolder } from '../../testkit/src/index.ts';
 
 const PROGRAM = fileURLToPath(new URL('../bin/holdfast-lab.js', import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder();
 
 interface ProcessResult {
   readonly code: number | null;

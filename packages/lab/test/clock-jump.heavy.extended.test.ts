@@ -1,10 +1,9 @@
 /** Step 9's scripts in which the clock of a server jumps, and how they are skipped where it cannot. */
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { canShiftClock } from '../../testkit/src/index.ts';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { canShiftClock, temporaryFolder } from '../../testkit/src/index.ts';
 import { onPath } from '../../testkit/src/server-binary.ts';
 import { scenarioText } from '../src/cli/scenario-text.ts';
 import { notRunOf } from '../src/report/format.ts';
@@ -59,15 +58,9 @@ describe.runIf(canShiftClock())('when the clock of one server of a bare majority
 });
 
 describe.runIf(canShiftClock()).for([HAND_WRITTEN, HOLDFAST])('%s: is skipped with a reason', (name) => {
-  function emptyFolder(): string {
-    const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    return folder;
-  }
-
   /** Puts a `cc` on the PATH that calls the real compiler with these further arguments. */
   function compileWith(args: string): void {
-    const folder = emptyFolder();
+    const folder = temporaryFolder();
     writeFileSync(join(folder, 'cc'), `#!/bin/sh\nexec '${onPath('cc')}' ${args} "$@"\n`, { mode: 0o755 });
     vi.stubEnv('PATH', folder + delimiter + process.env.PATH);
   }
@@ -85,7 +78,7 @@ describe.runIf(canShiftClock()).for([HAND_WRITTEN, HOLDFAST])('%s: is skipped wi
   }
 
   test('without a C compiler', async () => {
-    const folder = emptyFolder();
+    const folder = temporaryFolder();
     for (const program of ['redis-server', 'valkey-server', 'setpriv']) {
       const found = onPath(program);
       if (found !== undefined) symlinkSync(found, join(folder, program));

@@ -1,9 +1,9 @@
 /** The commands that measure the marketplace, with fixed results. */
-import { mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cleanup } from '@holdfast/example-common';
 import { afterEach, expect, test, vi } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import type { Market } from '../src/cli/market.ts';
 import { cli } from '../src/cli/program.ts';
 import { steps } from '../src/steps/index.ts';
@@ -88,19 +88,18 @@ test("market --json keeps the network's rows out of cells and failures", async (
 });
 
 test('run --market puts the diagrams and the charts on one page', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
+  const folder = temporaryFolder();
   const file = join(folder, 'lab.html');
   const { stdout } = await run('run', '0', '--market', '--json', '--html', file);
   const html = readFileSync(file, 'utf8');
-  rmSync(folder, { recursive: true });
   expect(JSON.parse(stdout)).toMatchObject({ steps: [{ id: '0' }], market: { cells: [{}, {}] } });
   expect(html).toContain('class="sequence"');
   expect(html).toContain('class="chart"');
 });
 
 test('--html replaces an earlier page, but no other file', async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-lab-'));
-  const [page, source] = [join(folder.path, 'lab.html'), join(folder.path, 'lock.js')];
+  const folder = temporaryFolder();
+  const [page, source] = [join(folder, 'lab.html'), join(folder, 'lock.js')];
   writeFileSync(source, 'lock();');
   for (const args of [['market'], ['play', '0'], ['run', '0']]) {
     await expect(run(...args, '--html', source)).rejects.toThrow('is not a report');
@@ -114,10 +113,9 @@ test.each([['market'], ['run', '0', '--market']])(
   async (...args) => {
     const failures = [{ label: 'WATCH', load: { listers: 5, buyers: 1 }, reason: 'a worker died' }];
     vi.spyOn(market, 'run').mockResolvedValue({ ...MARKET.result, failures });
-    const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
+    const folder = temporaryFolder();
     const { code, stdout } = await run(...args, '--html', join(folder, 'lab.html'));
     const html = readFileSync(join(folder, 'lab.html'), 'utf8');
-    rmSync(folder, { recursive: true });
     expect(code).toBe(1);
     expect(stdout).toContain('table of 2');
     for (const text of [stdout, html]) expect(text).toContain('WATCH at 5+1 failed: a worker died');
@@ -126,10 +124,9 @@ test.each([['market'], ['run', '0', '--market']])(
 
 test('market says who won in the terminal, in JSON and on the page', async () => {
   vi.spyOn(market, 'findings').mockReturnValue(MARKET.findings);
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-lab-'));
+  const folder = temporaryFolder();
   const { stdout } = await run('market', '--html', join(folder, 'lab.html'));
   const html = readFileSync(join(folder, 'lab.html'), 'utf8');
-  rmSync(folder, { recursive: true });
   for (const text of [stdout, html]) expect(text).toMatch(/One of them wins .*Why: it is faster/s);
   expect(JSON.parse((await run('market', '--json')).stdout).findings).toEqual(MARKET.findings);
 });

@@ -1,17 +1,17 @@
 // @module-tag nightly
 /** The page in a browser. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { complaintsOf, hasBrowser, startBrowser } from '../../testkit/src/browser.ts';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import { page } from '../src/report/page.ts';
 import { MARKET, RUN } from './report-fixture.ts';
 
 describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-page-'));
+  const folder = temporaryFolder();
   const file = join(folder, 'lab.html');
   let browser: Browser;
 
@@ -21,7 +21,6 @@ describe.skipIf(!hasBrowser('the lab’s page'))('in a browser', () => {
   });
   afterAll(async () => {
     await browser?.close();
-    rmSync(folder, { recursive: true });
   });
 
   async function open(

@@ -5,16 +5,14 @@
  * judged, `<- possible` one that must be listed as not understood, and `<- FAULT` a finding. The marks are
  * removed before the review, and nothing else may be reported.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import { scan } from '../src/scan.ts';
 
 const FORMS = new URL('forms/', import.meta.url);
 const MARK = / +<- (.*)$/;
-const root = mkdtempSync(join(tmpdir(), 'holdfast-forms-'));
-afterAll(() => rmSync(root, { recursive: true }));
 
 function sections(text: string, heading: RegExp): [name: string, body: string][] {
   return text
@@ -28,7 +26,7 @@ describe.each(readdirSync(FORMS))('%s', (name) => {
     '%s',
     { timeout: 60_000 },
     async ([, project]) => {
-      const folder = mkdtempSync(join(root, 'project-'));
+      const folder = temporaryFolder();
       const files = sections(project, /^--- /m);
       const expected = files.flatMap(([path, text]) => {
         const lines = text.split('\n');

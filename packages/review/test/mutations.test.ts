@@ -2,16 +2,14 @@
  * Changes the cases in ways whose effect is known, so that no labels are needed: a lock without a timeout never
  * gets "yes", a timeout that only moves stays "yes", and code with a bug never gets an all-clear.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import { summary } from '../src/report/summary.ts';
 import { type Scan, scan } from '../src/scan.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
-const root = mkdtempSync(join(tmpdir(), 'holdfast-mutations-'));
-afterAll(() => rmSync(root, { recursive: true }));
 
 const SEED = Number(process.env.HOLDFAST_REVIEW_SEED ?? 1);
 let state = SEED;
@@ -26,7 +24,7 @@ interface Case {
 }
 
 function review({ name, text }: Case): Promise<Scan> {
-  const file = join(mkdtempSync(join(root, 'project-')), name);
+  const file = join(temporaryFolder(), name);
   writeFileSync(file, text);
   return scan([file]);
 }

@@ -1,13 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import { ROOT } from '../src/tools.ts';
 
 test('the API report omits comments and internals, and detects a change to a type that is not exported', () => {
-  const root = mkdtempSync(join(tmpdir(), 'holdfast-api-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder();
   const dist = join(root, 'packages/holdfast/dist');
   mkdirSync(dist, { recursive: true });
   cpSync(join(ROOT, 'scripts'), join(root, 'scripts'), { recursive: true });

@@ -1,7 +1,7 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { temporaryFolder } from '../../testkit/src/index.ts';
 import { deadLinks } from '../src/dead-links.ts';
 import { repositoryUrl, resolveLink } from '../src/links.ts';
 import { manualSidebar } from '../src/navigation.ts';
@@ -56,8 +56,7 @@ test('reads the repository URL from package.json', () => {
 });
 
 test('the link check reports missing files, missing anchors and links outside the base path', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'holdfast-links-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryFolder();
   const dead = ['gone.html', '#gone', '/else/index.html'];
   const links = ['/base/#top', 'index.html', ...dead].map((link) => `<a href="${link}"></a>`);
   writeFileSync(join(directory, 'index.html'), `<h1 id="top"></h1>${links.join('')}`);

@@ -1,14 +1,13 @@
 // @module-tag nightly
 /** Builds the site with one lab step, under a base path as on GitHub Pages. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect, promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { hasBrowser, startBrowser } from '../../testkit/src/browser.ts';
-import { downloadEnv } from '../../testkit/src/index.ts';
+import { downloadEnv, temporaryFolder } from '../../testkit/src/index.ts';
 import { buildSite } from '../src/build.ts';
 import { deadLinks } from '../src/dead-links.ts';
 import { serveSite } from '../src/serve.ts';
@@ -19,7 +18,7 @@ import { AMBIGUOUS, SEARCHES } from './searches.ts';
 const BASE = '/holdfast/';
 const BUILD_TIMEOUT_MS = 600_000;
 const HEADING = /<h[23] id="([^"]+)"[^>]*>(.*?) ?<a class="header-anchor"/g;
-const directory = mkdtempSync(join(tmpdir(), 'holdfast-site-'));
+const directory = temporaryFolder();
 const outDir = join(directory, 'with space');
 
 const run = (script: string, ...args: string[]) =>
@@ -47,7 +46,6 @@ function leadsTo(result: string): string[] {
 }
 
 beforeAll(build, BUILD_TIMEOUT_MS);
-afterAll(() => rmSync(directory, { recursive: true }));
 
 test('has no dead links', () => {
   expect(deadLinks(outDir, BASE)).toEqual([]);

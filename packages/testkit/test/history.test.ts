@@ -1,11 +1,10 @@
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { openHistory, readHistory } from '../src/history.ts';
+import { temporaryFolder } from '../src/index.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'holdfast-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolder();
 const types = (files: string[]) => readHistory(files).map(({ type }) => type);
 
 test('the histories of several writers are merged by time', () => {

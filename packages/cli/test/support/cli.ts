@@ -1,11 +1,8 @@
 /** Runs the built CLI as a child process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { afterAll } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
 import { running } from './leftovers.ts';
 
@@ -52,13 +49,6 @@ export function start(url: string, args: readonly string[], { env, input }: Star
 
 export function run(url: string, args: readonly string[], options?: StartOptions): Promise<Result> {
   return start(url, args, options).ended;
-}
-
-/** A temporary directory that is removed after the tests. */
-export function folder(): string {
-  const made = mkdtempSync(join(tmpdir(), 'holdfast-cli-'));
-  afterAll(() => rmSync(made, { recursive: true, force: true }));
-  return made;
 }
 
 /** Resolves with the file's contents once it has a complete line. */

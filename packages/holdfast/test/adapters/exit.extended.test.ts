@@ -1,10 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { closedPort, type RedisProcess, startServer, startWorker } from '../../../testkit/src/index.ts';
+import {
+  closedPort,
+  type RedisProcess,
+  startServer,
+  startWorker,
+  temporaryFolder,
+} from '../../../testkit/src/index.ts';
 import { glide } from '../suites/glide.ts';
 
 let server: RedisProcess;
@@ -12,7 +16,7 @@ let folder: string;
 
 beforeAll(async () => {
   server = await startServer();
-  folder = await mkdtemp(join(tmpdir(), 'holdfast-exit-'));
+  folder = temporaryFolder();
   await build({
     configFile: false,
     logLevel: 'silent',
@@ -25,7 +29,6 @@ beforeAll(async () => {
 }, 30_000);
 afterAll(async () => {
   await server?.shutdown();
-  await rm(folder, { recursive: true });
 });
 
 const libraries = ['ioredis', 'ioredis4', 'ioredis5', 'iovalkey', 'redis', 'redis3', 'redis4', 'redis5'];

@@ -1,10 +1,9 @@
 /** The git server from which the package managers install. */
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { test } from 'vitest';
-import { freePort } from '../../../testkit/src/index.ts';
-import { execute, newFolder, serveRepository } from './support.ts';
+import { freePort, temporaryFolder } from '../../../testkit/src/index.ts';
+import { execute, serveRepository } from './support.ts';
 
 test('starts on a port that an earlier server has left in TIME_WAIT', async ({ expect, onTestFinished }) => {
   const port = await freePort();
@@ -14,8 +13,7 @@ test('starts on a port that an earlier server has left in TIME_WAIT', async ({ e
   await once(connect(port, '127.0.0.1'), 'close');
   await once(earlier.close(), 'close');
 
-  const folder = newFolder();
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder();
   const git = await serveRepository(folder, port);
   onTestFinished(() => git.stop());
   expect(await execute(folder, ['git', 'ls-remote', git.url])).toContain('refs/heads/fix');

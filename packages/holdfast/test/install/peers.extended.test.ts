@@ -1,8 +1,9 @@
 // @module-tag nightly
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { execute, newFolder, newProject, pack, ROOT } from './support.ts';
+import { beforeAll, expect, test } from 'vitest';
+import { temporaryFolder } from '../../../testkit/src/index.ts';
+import { execute, newProject, pack, ROOT } from './support.ts';
 
 const TIMEOUT = { timeout: 180_000 };
 const INSTALL = ['npm', 'install', '--ignore-scripts', '--no-audit', '--no-fund', '--strict-peer-deps'];
@@ -16,12 +17,11 @@ instrument(holdfast);
 await holdfast.lock('x').use(() => console.log('held'));`,
 };
 
-const folder = newFolder();
+const folder = temporaryFolder();
 let tarball: string;
 beforeAll(async () => {
   tarball = await pack(folder);
 });
-afterAll(() => rmSync(folder, { recursive: true }));
 
 test.each(['0.0.1', '99.0.0-rc.1'])(
   'npm installs it beside version %s of every peer',

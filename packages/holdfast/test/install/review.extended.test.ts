@@ -2,11 +2,11 @@
 /** `@holdfast/review` beside `holdfast`, in a project that has nothing else. (packages/cli tests `holdfast` alone.) */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { execute, newFolder, newProject, pack, ROOT } from './support.ts';
+import { expect, test } from 'vitest';
+import { temporaryFolder } from '../../../testkit/src/index.ts';
+import { execute, newProject, pack, ROOT } from './support.ts';
 
-const folder = newFolder();
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = temporaryFolder();
 
 test('an installed reviewer replaces the bundled one, and both find what the one in the repository finds', {
   timeout: 600_000,

@@ -3,8 +3,7 @@
  * of the checkout, and the proof that it works.
  */
 import { execFile, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -12,8 +11,6 @@ import { downloadEnv, eventually, freePort } from '../../../testkit/src/index.ts
 
 export const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const run = promisify(execFile);
-
-export const newFolder = (): string => mkdtempSync(join(tmpdir(), 'holdfast-install-'));
 
 /** An empty project of a user. */
 export function newProject(

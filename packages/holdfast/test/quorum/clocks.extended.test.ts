@@ -3,19 +3,15 @@
  * lease expires its keys, which amounts to data loss: see restarting.extended.test.ts.)
  */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually, makeClockShift } from '../../../testkit/src/index.ts';
+import { eventually, makeClockShift, temporaryFolder } from '../../../testkit/src/index.ts';
 import { freshName, Nodes, type Peer } from './support/nodes.ts';
 
 const PEERS = 4;
 const ACQUIRES_EACH = 75;
 
-const folder = mkdtempSync(join(tmpdir(), 'holdfast-clocks-'));
+const folder = temporaryFolder();
 const shift = await makeClockShift(folder);
-rmSync(folder, { recursive: true });
 
 describe.skipIf('unavailable' in shift).each([30_000, -60_000])('one clock at %i ms', (ms) => {
   let nodes: Nodes;

@@ -1,12 +1,12 @@
 /** The examples that mount the dashboard, as printed and with a login. */
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { withoutTypes } from '../../../../examples/recipes/test/harness/without-types.ts';
-import { startWorker } from '../../../testkit/src/index.ts';
+import { startWorker, temporaryFolder } from '../../../testkit/src/index.ts';
 import { startRedis } from './support/redis.ts';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
@@ -33,8 +33,7 @@ describe.each(Object.entries(LISTEN))('the example for %s', (framework, listen) 
     // Below node_modules, so that the example finds the packages as a user's program would.
     const cache = join(ROOT, 'node_modules/.cache');
     mkdirSync(cache, { recursive: true });
-    const folder = mkdtempSync(join(cache, 'dashboard-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const folder = temporaryFolder(cache);
     const file = join(folder, 'app.mjs');
     const program = `const redis = new (await import('ioredis')).Redis('${setup.server.url}');
       ${login === undefined ? printed : printed.replace('=> false', `=> ${login}`)}

@@ -1,12 +1,11 @@
 /** Applies the printed fixes to faulty code, reviews the result, and runs it on a real server. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, test } from 'vitest';
-import { eventually, startServer } from '../../../testkit/src/index.ts';
+import { eventually, startServer, temporaryFolder } from '../../../testkit/src/index.ts';
 import { bugsOf, fixesOf } from '../../src/report/bugs.ts';
 import { summary } from '../../src/report/summary.ts';
 import { FAULTS } from '../../src/rules/fault.ts';
@@ -55,8 +54,8 @@ async function callers(file: string, port: number, count: number) {
 }
 
 async function run(source: string, name: string, limit: number): Promise<void> {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'holdfast-fixes-'));
-  const [file, brief] = [join(folder.path, name), join(folder.path, `brief-${name}`)];
+  const folder = temporaryFolder();
+  const [file, brief] = [join(folder, name), join(folder, `brief-${name}`)];
   writeFileSync(file, source);
   // Only the holders that are killed get a short expiry, so that a slow machine cannot end another's.
   writeFileSync(brief, source.replaceAll('30000', '500'));

@@ -1,10 +1,10 @@
 /** Users' tests with the mock timers of node:test, which also replace the exports of `node:timers`. */
 import { execFile } from 'node:child_process';
-import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { temporaryFolder } from '../../../../testkit/src/index.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
 
 const server = sharedServer();
@@ -25,8 +25,8 @@ test("the testing guide's test lets a lease expire", async () => {
   const page = await readFile(new URL('../../../../../docs/guides/testing.md', import.meta.url), 'utf8');
   const [, code = ''] = /^```js\n(\/\/ expiry\.test\.js\n.*?)^```$/ms.exec(page) ?? [];
   const library = new URL('../../../bundle/index.js', import.meta.url);
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'holdfast-node-test-'));
-  const file = join(folder.path, 'expiry.test.mjs');
+  const folder = temporaryFolder();
+  const file = join(folder, 'expiry.test.mjs');
   await writeFile(file, code.replace("'holdfast'", JSON.stringify(library)));
   const { stdout } = await node('--test-reporter=tap', file);
   expect(stdout).toContain('ok 1 - a lease expires');
