@@ -3,7 +3,7 @@
  * Steps 1, 2, 3, 9 and 10: every bug is found, and its shortest interleaving is the textbook counterexample.
  */
 import { describe, expect, test, vi } from 'vitest';
-import { listServers, newerServers, redisWithDelex, startServer } from '../../testkit/src/index.ts';
+import { listServers, newerServers, startServer } from '../../testkit/src/index.ts';
 import { connections } from '../src/explore/connections.ts';
 import { explore } from '../src/explore/explore.ts';
 import type { Line } from '../src/explore/scenario.ts';
@@ -132,7 +132,7 @@ describe('every interleaving', () => {
 describe('release by one command', () => {
   for (const command of ['DELIFEQ', 'DELEX']) {
     test(`${command}, on the servers that have it: no bug`, async (context) => {
-      const newer = await (command === 'DELEX' ? redisWithDelex() : newerServers());
+      const newer = await newerServers();
       const servers = [...(await listServers()).servers, ...newer.servers];
       const scenario = oneCommand.scenarios.find(({ needs }) => needs?.[0] === command);
       if (scenario === undefined) throw new Error(`no scenario needs ${command}`);

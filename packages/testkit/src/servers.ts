@@ -1,16 +1,17 @@
 /*
  * Finds the servers to test against. HOLDFAST_TEST_SERVERS adds others to the machine's own, separated by
  * commas: paths of server programs; trixie-redis, trixie-valkey, forky-redis or forky-valkey for private
- * copies from Debian; or `all` for all newer servers whose behaviour differs. `none` means that there is no
- * server at all.
+ * copies from Debian; redis-newest, valkey-newest or a version such as redis-6.2 for one from conda-forge; or
+ * `all` for all newer servers whose behaviour differs. `none` means that there is no server at all.
  */
 import { osRelease } from './apt.ts';
-import { condaRedis } from './conda-forge.ts';
+import { condaServer } from './conda-forge.ts';
 import { suiteServer } from './debian-suite.ts';
 import { onPath, type ServerBinary, type Tried, tryServer } from './server-binary.ts';
 
 const PROGRAMS = ['redis-server', 'valkey-server'];
-const NEWER = ['trixie-redis', 'trixie-valkey', 'forky-valkey'];
+const NEWEST = ['redis-newest', 'valkey-newest'];
+const NEWER = ['trixie-redis', 'trixie-valkey', ...NEWEST];
 const OLDER = ['bullseye-redis', 'redis-6.2'];
 
 export interface ServerList {
@@ -56,14 +57,14 @@ async function firstOf(suite: string): Promise<Tried> {
   return 'server' in valkey ? valkey : redis;
 }
 
-/** Debian's newer servers (Redis 8.0, Valkey 8.1, Valkey 9.1) that can be run here. */
+/** Debian's Redis 8.0 and Valkey 8.1, and the newest servers, if they can be run here. */
 export function newerServers(): Promise<ServerList> {
   return gather(NEWER);
 }
 
-/** Redis 8.8 from conda-forge. None of Debian's servers has `DELEX`. */
-export function redisWithDelex(): Promise<ServerList> {
-  return gather(['redis-8.8']);
+/** The newest Redis and Valkey that conda-forge has, if they can be run here. */
+export function newestServers(): Promise<ServerList> {
+  return gather(NEWEST);
 }
 
 /** Redis 6.0 from Debian and 6.2 from conda-forge, if they can be run here. */
@@ -99,7 +100,8 @@ async function gather(specs: string[]): Promise<ServerList> {
 
 function resolveServer(spec: string): Promise<Tried> {
   if (spec === 'own') return tryFindServer();
-  if (/^redis-\d+\.\d+$/.test(spec)) return condaRedis(spec.slice('redis-'.length));
+  const [, program, version] = /^(redis|valkey)-(newest|\d+\.\d+)$/.exec(spec) ?? [];
+  if (program && version) return condaServer(program, version);
   const [, suite, kind] = /^([a-z]+)-(redis|valkey)$/.exec(spec) ?? [];
   return suite ? suiteServer(suite, `${kind}-server`) : tryServer({ command: spec });
 }

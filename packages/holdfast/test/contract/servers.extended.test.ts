@@ -1,6 +1,6 @@
 /**
  * The contract on every available server version: the installed one (in the other files), and those that
- * HOLDFAST_TEST_SERVERS names (`all` for Debian's newer suites).
+ * HOLDFAST_TEST_SERVERS names (`all` for the newer ones).
  */
 import { describe, expect, it } from 'vitest';
 import { listServers } from '../../../testkit/src/index.ts';
@@ -19,11 +19,14 @@ it('reports which servers were tested', () => {
 
 const CLIENTS = ['ioredis 6', 'node-redis 6', 'iovalkey'] as const;
 
-// The newest server gets the whole contract on every change.
+// The newest Redis and the newest Valkey get the whole contract on every change, each with its own client.
+const ON_EVERY_CHANGE = { redis: 'node-redis 6', valkey: 'iovalkey' };
+
 for (const binary of servers.slice(1)) {
   const server = sharedServer({ binary });
+  const isNewest = binary === servers.findLast(({ kind }) => kind === binary.kind);
   for (const client of CLIENTS) {
-    describe(binary.label, nightlyUnless(binary === servers.at(-1) && client === 'iovalkey'), () =>
+    describe(binary.label, nightlyUnless(isNewest && client === ON_EVERY_CHANGE[binary.kind]), () =>
       contract(client, () => serverBackend(client, server())),
     );
   }

@@ -1,9 +1,9 @@
-/** Repeats the tests of single scripts, which reach the rare branches, in Lua 5.4 and on Redis 6. */
+/** Repeats the tests of single scripts, which reach the rare branches, in Lua 5.4, on Redis 6 and on the newest servers. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, test } from 'vitest';
-import { olderServers, type RedisProcess } from '../../../testkit/src/index.ts';
+import { newestServers, olderServers, type RedisProcess } from '../../../testkit/src/index.ts';
 import { type ScriptEngine, setScriptEngine } from '../behaviour/support/scripts.ts';
 import { nightlyUnless } from '../suites/tiers.ts';
 import { lua54On } from './support/lua-54.ts';
@@ -14,8 +14,9 @@ const files = readdirSync(folder, { recursive: true })
   .filter((file) => file.endsWith('.test.ts') && /= scriptServer\(/.test(readFileSync(file, 'utf8')))
   .filter((file) => file !== fileURLToPath(import.meta.url));
 
-const { servers, missing } = await olderServers();
-for (const { what, why } of missing) test.skip(`NOT RUN: ${what}: ${why}`, () => {});
+const [older, newest] = [await olderServers(), await newestServers()];
+for (const { what, why } of [...older.missing, ...newest.missing])
+  test.skip(`NOT RUN: ${what}: ${why}`, () => {});
 
 const ENGINES: [string, ScriptEngine][] = [
   ['Lua 5.4', { evaluatorOn: lua54On }],
@@ -23,9 +24,16 @@ const ENGINES: [string, ScriptEngine][] = [
     'Lua 5.4 with scores as numbers',
     { evaluatorOn: (server: RedisProcess) => lua54On(server, { numericScores: true }) },
   ],
-  ...servers.map((binary): [string, ScriptEngine] => [binary.label, { binary }]),
+  ...[...older.servers, ...newest.servers].map((binary): [string, ScriptEngine] => [
+    binary.label,
+    { binary },
+  ]),
 ];
-const ON_EVERY_CHANGE = ['Lua 5.4 with scores as numbers', servers[0]?.label];
+const ON_EVERY_CHANGE = [
+  'Lua 5.4 with scores as numbers',
+  older.servers[0]?.label,
+  ...newest.servers.map(({ label }) => label),
+];
 
 for (const [i, [title, engine]] of ENGINES.entries())
   describe.each(files.map((file) => [file.slice(folder.length), file]))(
