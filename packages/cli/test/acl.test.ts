@@ -38,6 +38,6 @@ test('every rule works in another database than the one that it was printed for'
     await using other = new Holdfast(await userOf(rule), { prefix: 'lock' });
     expect(await other.lock('a').tryAcquire(), rule).toBeUndefined();
   }
-  const auditor = await userOf(auditAclLine(SCOPE, server.binary.version));
+  const auditor = await userOf(auditAclLine(SCOPE, server.binary.version, false));
   expect(await auditor.exists('lock:a')).toBe(1);
 });

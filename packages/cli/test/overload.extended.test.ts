@@ -67,7 +67,7 @@ test('on one server', async () => {
     );
     expect(stdout).not.toMatch(/backlog.*OVERLOADED|No problems/);
   }
-  const rule = auditAclLine({ prefix: '', cluster: false, quorum: false, database: false }, '7.0.0');
+  const rule = auditAclLine({ prefix: '', cluster: false, quorum: false, database: false }, '7.0.0', false);
   await redis.call('ACL', ...rule.split(' ').slice(1));
   const auditor = url.replace('//', '//auditor:PASSWORD@');
   expect(await byAudit(auditor)).toEqual(KEYS);

@@ -2,6 +2,7 @@
 import type { Redis } from 'ioredis';
 import { type Page, pipelined } from '../inspect/scan.ts';
 import { isHelperKey } from '../internal.ts';
+import { withFieldExpiry } from './field-expiry.ts';
 import { libraryByName } from './layouts.ts';
 import { nameHints } from './names.ts';
 import { typesOf } from './types.ts';
@@ -9,7 +10,7 @@ import { typesOf } from './types.ts';
 export interface Observed {
   readonly key: string;
   readonly type: string;
-  /** `undefined` = no expiry. */
+  /** `undefined` = no expiry. For a hash, it may be that of its fields. */
   readonly ttlMs: number | undefined;
   /**
    * The time since the last read or write; `undefined` if the server does not know it (with an LFU policy, or
@@ -74,7 +75,8 @@ function hasLockName(key: string): boolean {
 /** The idle time comes first, since reading the contents may reset it. */
 async function byName({ redis }: Observer, keys: readonly Contents[]): Promise<Observed[]> {
   const timed = await withTimes(redis, keys, true);
-  return (await withContents(redis, await withSizes(redis, timed))).map(withoutSharedIdleTime);
+  const read = await withContents(redis, await withSizes(redis, timed));
+  return (await withFieldExpiry(redis, read)).map(withoutSharedIdleTime);
 }
 
 async function byContents(
@@ -84,7 +86,7 @@ async function byContents(
   const ofType = (wanted: string) => keys.filter(({ type }) => type === wanted);
   const hashes = await withSizes(redis, ofType('hash'));
   const read = await withContents(redis, [...ofType('string'), ...ofType('zset'), ...hashes]);
-  const suspects = await withTimes(redis, read.filter(isSuspect), noTouch);
+  const suspects = await withFieldExpiry(redis, await withTimes(redis, read.filter(isSuspect), noTouch));
   // An ordinary name and an expiry suggest ordinary data. But Holdfast's locks can have any name.
   return suspects.filter(
     ({ type, ttlMs, value }) => ttlMs === undefined || type === 'zset' || value?.startsWith('hf1-'),

@@ -8,7 +8,7 @@ import { EXIT } from '../format/exit.ts';
 import { unavailable } from '../format/failure.ts';
 import { note } from '../format/report.ts';
 import { jsonDocument } from '../format/table.ts';
-import { auditAclLine } from './acl.ts';
+import { auditAclLine, hasFieldExpiry } from './acl.ts';
 import { type Check, checks, clocks } from './checks.ts';
 import { type Facts, readFacts } from './facts.ts';
 import { testLocks } from './lock-test.ts';
@@ -68,7 +68,11 @@ export async function doctor(options: ConnectionOptions): Promise<number> {
   const common = [...topology, clocks(facts), ...distinct.values(), locks];
   // The oldest server must know every command in the rule.
   const versions = facts.map(({ info }) => info.redis_version ?? '').sort();
-  const auditLine = auditAclLine(scope, versions[0] ?? '');
+  const auditLine = auditAclLine(
+    scope,
+    versions[0] ?? '',
+    facts.every(({ info }) => hasFieldExpiry(info)),
+  );
   const lines = [...new Set(permissions.map(({ aclLine: line }) => line))];
   for (const { client } of connections) client.disconnect();
   const all = [...nodes.flatMap((node) => node.checks), ...common];
