@@ -49,22 +49,26 @@ it("does not let redlock's retry of an extension cut a later one", () =>
     await close((serversOf(clients).instance as Internals).context, 0);
   }));
 
-it("reports an extension that a quorum cannot decide with redlock's error", () =>
-  play(seed, async ({ time, networkRandom: random }, owner) => {
-    const servers = [0, 1, 2].map(() => new ModelServer(() => EPOCH_MS + time.now));
-    const clients = servers.map(
-      (server) => new Connection({ time, server, random, log: () => {} }, owner, true),
-    );
-    const lock = await new Redlock(clients as never, { retryCount: 0 }).acquire(['a'], 600_000);
-    await sleep(500);
-    servers[0]?.call('DEL', 'a');
-    clients[2]?.silence(300_000);
-    await expect(lock.extend(600_000)).rejects.toMatchObject({
-      name: 'ExecutionError',
-      cause: { name: 'QuorumError' },
-    });
-    await close((serversOf(clients).instance as Internals).context, 0);
-  }));
+it(
+  "reports an extension that a quorum cannot decide with redlock's error",
+  { meta: { warnings: ['HOLDFAST_NODE_FAILING', 'HOLDFAST_RELEASE_FAILED'] } },
+  () =>
+    play(seed, async ({ time, networkRandom: random }, owner) => {
+      const servers = [0, 1, 2].map(() => new ModelServer(() => EPOCH_MS + time.now));
+      const clients = servers.map(
+        (server) => new Connection({ time, server, random, log: () => {} }, owner, true),
+      );
+      const lock = await new Redlock(clients as never, { retryCount: 0 }).acquire(['a'], 600_000);
+      await sleep(500);
+      servers[0]?.call('DEL', 'a');
+      clients[2]?.silence(300_000);
+      await expect(lock.extend(600_000)).rejects.toMatchObject({
+        name: 'ExecutionError',
+        cause: { name: 'QuorumError' },
+      });
+      await close((serversOf(clients).instance as Internals).context, 0);
+    }),
+);
 
 it('does not take up a mutex that has expired before the reply', () =>
   play(seed, async ({ time, networkRandom: random }, owner) => {

@@ -44,7 +44,9 @@ describeUnconnected(({ open }) => {
     },
   );
 
-  test('a holder whose renewal to a shorter ttl got no reply knows before anybody else gets the lock', async () => {
+  test('a holder whose renewal to a shorter ttl got no reply knows before anybody else gets the lock', {
+    meta: { warnings: ['HOLDFAST_DEAD_CONNECTION'] },
+  }, async () => {
     await using proxy = await startProxy(server);
     await using holder = await open(proxy.port, { commandTimeoutMs: 200 });
     await using other = ioredis(server.port);
