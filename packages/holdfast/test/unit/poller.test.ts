@@ -16,7 +16,7 @@ it('keeps polling for the next waiter after a scheduled poll has confirmed an of
     poll: vi.fn(async () => true),
   });
   const [first, second] = [waiter(), waiter()];
-  const poller = new Poller(Date, target as never, { ensureSubscribed: () => true } as never);
+  const poller = new Poller(Date, target as never, { ensureSubscribed: () => true, pace() {} } as never);
   first.poll.mockImplementation(async () => {
     await null;
     Object.assign(first, { state: 'settled', offer: {}, grant: { leaseMs: 60_000 } });

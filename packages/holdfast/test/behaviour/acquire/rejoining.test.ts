@@ -1,133 +1,99 @@
-/** When a queue is lost, all waiters return to their places, whatever else happens at that moment. */
-import { Redis } from 'ioredis';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../../../../testkit/src/index.ts';
-import { fromIoredis, Holdfast, type SubscriberEvents } from '../../../src/index.ts';
-import { serversForFile, stoppedClock, TTL } from '../support/controlled.ts';
+/** Waiters that may have been dropped from a queue ask again: all of them, in order, and a window at a time. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { eventually, type RedisProcess, startProxy, startServers } from '../../../../testkit/src/index.ts';
+import { MAX_BURST } from '../../../src/acquire/flow/group.ts';
+import { Waiter } from '../../../src/acquire/waiter.ts';
+import type { Holdfast } from '../../../src/index.ts';
+import { openQuorum } from '../../quorum/support/nodes.ts';
 import { freshName } from '../support/server.ts';
 
-const server = serversForFile();
-/** Longer than the first waiter pauses between two polls. */
-const POLL_MS = 1_500;
-const KINDS = [
-  { queue: 'queue', of: (holdfast: Holdfast, name: string) => holdfast.lock(name) },
-  { queue: 'waiters', of: (holdfast: Holdfast, name: string) => holdfast.semaphore(name, { limit: 1 }) },
-  { queue: 'turns', of: (holdfast: Holdfast, name: string) => holdfast.readWrite(name).write },
-];
+const FOREVER = { waitMs: Infinity };
 
-/** While it is closed, `passed` does not resolve. */
-class Gate {
-  private waiting: (() => void)[] | undefined;
-  close(): void {
-    this.waiting ??= [];
-  }
-  passed(): Promise<void> {
-    return new Promise((resolve) => (this.waiting ? this.waiting.push(resolve) : resolve()));
-  }
-  open(): void {
-    for (const resume of this.waiting ?? []) resume();
-    this.waiting = undefined;
-  }
+let all: RedisProcess[];
+beforeAll(async () => {
+  all = await startServers(3, {});
+});
+afterAll(() => Promise.all(all.map((server) => server.shutdown())));
+
+/** Counts the polls in flight, and lists the names that they were for. */
+function watchPolls() {
+  const seen = { inFlight: 0, most: 0, names: [] as string[] };
+  const { poll } = Waiter.prototype;
+  const spy = vi.spyOn(Waiter.prototype, 'poll').mockImplementation(function (this: Waiter) {
+    seen.names.push(this.target.name);
+    seen.most = Math.max(seen.most, ++seen.inFlight);
+    return poll.call(this).finally(() => seen.inFlight--);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return seen;
 }
 
-describe.for(KINDS)('the waiters in a lost $queue key', ({ queue, of }) => {
-  async function setUp() {
-    const clock = stoppedClock();
-    const redis = new Redis(server().url);
-    const real = fromIoredis(redis);
-    const subscribing = new Gate();
-    const replies = new Map<string, Gate>();
-    let subscriptions = 0;
-    const send: typeof real.send = async (command) => {
-      const reply = await real.send(command);
-      for (const key of command.keys ?? []) await replies.get(key)?.passed();
-      return reply;
-    };
-    const openSubscriber = async (events: SubscriberEvents) => {
-      const subscriber = await real.openSubscriber(events);
-      return {
-        async subscribe(channel: string) {
-          await subscribing.passed();
-          await subscriber.subscribe(channel);
-          subscriptions++;
-        },
-        unsubscribe: (channel: string) => subscriber.unsubscribe(channel),
-        close: () => subscriber.close(),
-      };
-    };
-    const client = Object.create(real, { send: { value: send }, openSubscriber: { value: openSubscriber } });
-    const holdfast = new Holdfast(client, { prefix: false, ttlMs: TTL, waitMs: TTL, commandTimeoutMs: TTL });
-    holdfast.on('warning', () => {});
-    onTestFinished(async () => {
-      for (const gate of [subscribing, ...replies.values()]) gate.open();
-      await holdfast.close();
-      redis.disconnect();
+describe.each([1, 3])('on %i server(s)', (count) => {
+  const each = (...command: string[]) =>
+    Promise.all(all.slice(0, count).map((server) => server.command(...(command as [string]))));
+  const queueOf = (name: string) => `holdfast:{${name}}:waiters:`;
+  const queued = (name: string, length: number) =>
+    eventually(async () => (await each('ZCARD', queueOf(name))).every((one) => one === length), {
+      what: `${length} waiters`,
+      withinMs: 50_000,
     });
-    const idle = async () => {
-      for (let i = 0; i < 10; i++) await new Promise(setImmediate).then(() => redis.ping());
-    };
-    subscribing.close();
-    return {
-      idle,
-      subscribing,
-      async subscribe() {
-        const before = subscriptions;
-        subscribing.open();
-        await eventually(() => subscriptions > before, { everyMs: 1 });
-        await idle();
-      },
-      async poll() {
-        clock.advance(POLL_MS);
-        await idle();
-      },
-      /** A taken name with that many waiters. */
-      async queueOf(length: number) {
-        const name = freshName();
-        const key = `holdfast:{${name}}:${queue}:`;
-        const gate = new Gate();
-        replies.set(key, gate);
-        const target = of(holdfast, name);
-        await target.acquire();
-        for (let i = 0; i < length; i++) target.acquire().catch(() => {});
-        await idle();
-        const entries = async () => (await server().command('ZRANGE', key, 0, -1)) as string[];
-        return { replies: gate, entries, lose: () => server().command('DEL', key) };
-      },
-    };
+
+  async function start(): Promise<Holdfast> {
+    const peer = await openQuorum(all.slice(0, count));
+    onTestFinished(() => peer[Symbol.asyncDispose]());
+    return peer.holdfast.on('warning', () => {});
   }
 
-  test('rejoin although another name renews the subscription at that moment', async () => {
-    const { idle, subscribing, subscribe, poll, queueOf } = await setUp();
-    const ours = await queueOf(4);
-    await poll();
-    await ours.lose();
-    await poll();
-    ours.replies.close();
-    await subscribe();
-    const other = await queueOf(1);
-    await other.lose();
-    subscribing.close();
-    await poll();
-    ours.replies.open();
-    await idle();
-    await subscribe();
-    expect(await ours.entries()).toHaveLength(4);
+  test('after a reconnect, a window of them polls at a time, and the names take turns', async () => {
+    const [holdfast, long, short] = [await start(), freshName(), freshName()];
+    for (const [name, length] of [
+      [long, 3 * MAX_BURST],
+      [short, 1],
+    ] as const) {
+      const semaphore = holdfast.semaphore(name, { limit: 1 });
+      await semaphore.acquire();
+      for (let i = 0; i < length; i++) semaphore.acquire(FOREVER).catch(() => {});
+      await queued(name, length);
+    }
+    await eventually(async () => (await each('PUBSUB', 'CHANNELS')).every((one) => String(one) !== ''));
+    const polls = watchPolls();
+    await each('DEL', queueOf(long), queueOf(short));
+    await each('CLIENT', 'KILL', 'TYPE', 'pubsub');
+    await Promise.all([queued(long, 3 * MAX_BURST), queued(short, 1)]);
+    // A poll that was outdated in flight is repeated beside the window.
+    expect(polls.most).toBeLessThanOrEqual(2 * MAX_BURST);
+    expect(polls.names.indexOf(short)).toBeLessThan(2 * MAX_BURST);
   });
 
-  test('rejoin although a message overtakes the reply that shows the loss', async () => {
-    const { idle, subscribe, poll, queueOf } = await setUp();
-    await queueOf(1);
-    await subscribe();
-    const ours = await queueOf(4);
-    const before = await ours.entries();
-    await ours.lose();
-    ours.replies.close();
-    await poll();
-    const fields = (before[0] ?? '').split(' ');
-    await server().command('PUBLISH', fields.at(-1) ?? '', `${fields[0]} ask`);
-    await idle();
-    ours.replies.open();
-    await idle();
-    expect(await ours.entries()).toEqual(before);
+  test('those that were dropped before the subscription began keep their places', async () => {
+    const proxies = await Promise.all(all.slice(0, count).map((server) => startProxy(server)));
+    const [other, batch] = [await start(), await openQuorum(proxies)];
+    onTestFinished(async () => {
+      await batch[Symbol.asyncDispose]();
+      await Promise.all(proxies.map((proxy) => proxy.shutdown()));
+    });
+    const name = freshName();
+    const service = other.semaphore(name, { limit: 1 });
+    const held = await service.acquire();
+    const jobs = batch.holdfast.on('warning', () => {}).semaphore(name, { limit: 1 });
+    await batch.drain();
+    await Promise.all(proxies.map((proxy) => proxy.refuse(true)));
+    const order: (number | string)[] = [];
+    const numbers = Array.from({ length: 20 }, (_, i) => i);
+    const calls = numbers.map((i) => jobs.use(() => order.push(i), FOREVER));
+    await queued(name, 20);
+    // The server spares a waiter without a subscription for half a second, and the next call drops it.
+    await sleep(600);
+    for (const proxy of proxies) proxy.silence('up');
+    calls.push(service.use(() => order.push('later'), FOREVER));
+    await queued(name, 1);
+    await Promise.all(proxies.map((proxy) => proxy.refuse(false)));
+    await eventually(() => proxies.every(({ stats }) => stats.open === 2));
+    for (const proxy of proxies) proxy.heal();
+    await queued(name, 21);
+    await held.release();
+    await Promise.all(calls);
+    expect(order.indexOf('later')).toBe(20);
   });
 });
