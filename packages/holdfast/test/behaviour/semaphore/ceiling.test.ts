@@ -74,3 +74,17 @@ describe.each([
     await expect(cautious.acquire()).rejects.toThrow('its own limit of 1 is reached');
   });
 });
+
+test('a timeout says when the holders are too many to count those of a lower limit', async () => {
+  await using instance = await open(server.port);
+  const name = freshName();
+  const service = instance.holdfast.semaphore(name, { limit: 5_000 });
+  const script = instance.holdfast.semaphore(name, { limit: 10 });
+  await Promise.all(Array.from({ length: 2_000 }, () => service.acquire()));
+  await service.setLimit(5_000);
+  await script.use(() => {}, { waitMs: 0 });
+  await Promise.all(Array.from({ length: 10 }, () => service.acquire()));
+  await expect(script.acquire({ waitMs: 0 })).rejects.toThrow('more than 2,000 holders');
+  await service.removeLimit();
+  await expect(script.acquire({ waitMs: 250 })).rejects.toThrow('more than 2,000 holders');
+});
