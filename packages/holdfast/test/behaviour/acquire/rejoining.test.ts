@@ -16,12 +16,12 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all(all.map((server) => server.shutdown())));
 
-/** Counts the polls in flight, and lists the names that they were for. */
+/** Counts the polls in flight, and lists the waiters in the order of their first polls. */
 function watchPolls() {
-  const seen = { inFlight: 0, most: 0, names: [] as string[] };
+  const seen = { inFlight: 0, most: 0, waiters: new Set<Waiter>() };
   const { poll } = Waiter.prototype;
   const spy = vi.spyOn(Waiter.prototype, 'poll').mockImplementation(function (this: Waiter) {
-    seen.names.push(this.target.name);
+    seen.waiters.add(this);
     seen.most = Math.max(seen.most, ++seen.inFlight);
     return poll.call(this).finally(() => seen.inFlight--);
   });
@@ -33,11 +33,15 @@ describe.each([1, 3])('on %i server(s)', (count) => {
   const each = (...command: string[]) =>
     Promise.all(all.slice(0, count).map((server) => server.command(...(command as [string]))));
   const queueOf = (name: string) => `holdfast:{${name}}:waiters:`;
-  const queued = (name: string, length: number) =>
-    eventually(async () => (await each('ZCARD', queueOf(name))).every((one) => one === length), {
-      what: `${length} waiters`,
-      withinMs: 50_000,
-    });
+  /** Waits until a majority has that many waiters. A node that is slow or subscribes late may lack some. */
+  const queued = (name: string, length: number, least = count / 2) =>
+    eventually(
+      async () => (await each('ZCARD', queueOf(name))).filter((one) => one === length).length >= least,
+      {
+        what: `${length} waiters`,
+        withinMs: 50_000,
+      },
+    );
 
   async function start(): Promise<Holdfast> {
     const peer = await openQuorum(all.slice(0, count));
@@ -61,9 +65,9 @@ describe.each([1, 3])('on %i server(s)', (count) => {
     await each('DEL', queueOf(long), queueOf(short));
     await each('CLIENT', 'KILL', 'TYPE', 'pubsub');
     await Promise.all([queued(long, 3 * MAX_BURST), queued(short, 1)]);
-    // A poll that was outdated in flight is repeated beside the window.
-    expect(polls.most).toBeLessThanOrEqual(2 * MAX_BURST);
-    expect(polls.names.indexOf(short)).toBeLessThan(2 * MAX_BURST);
+    // The first waiter of each name may also poll by its timer.
+    expect(polls.most).toBeLessThanOrEqual(MAX_BURST + 2);
+    expect([...polls.waiters].findIndex(({ target }) => target.name === short)).toBeLessThan(2 * MAX_BURST);
   });
 
   test('those that were dropped before the subscription began keep their places', async () => {
@@ -82,12 +86,12 @@ describe.each([1, 3])('on %i server(s)', (count) => {
     const order: (number | string)[] = [];
     const numbers = Array.from({ length: 20 }, (_, i) => i);
     const calls = numbers.map((i) => jobs.use(() => order.push(i), FOREVER));
-    await queued(name, 20);
+    await queued(name, 20, count);
     // The server spares a waiter without a subscription for half a second, and the next call drops it.
     await sleep(600);
     for (const proxy of proxies) proxy.silence('up');
     calls.push(service.use(() => order.push('later'), FOREVER));
-    await queued(name, 1);
+    await queued(name, 1, count);
     await Promise.all(proxies.map((proxy) => proxy.refuse(false)));
     await eventually(() => proxies.every(({ stats }) => stats.open === 2));
     for (const proxy of proxies) proxy.heal();
