@@ -12,14 +12,15 @@ const CLOSED_RESPONSE = ['ERR_STREAM_PREMATURE_CLOSE', 'ERR_STREAM_UNABLE_TO_PIP
 
 /**
  * Awaits `handler`, and aborts the lease's signal if the response closes unfinished meanwhile. Rejects with
- * the handler's error, unless that only reports the client's disconnect.
+ * the handler's error, unless that only reports the client's disconnect. Resolves with whether the disconnect
+ * has stopped the handler, by such an error or through the signal.
  * @param upstream controls the signal that the handler sees.
  */
 export async function runAbortable(
   handler: () => unknown,
   response: NodeResponse,
   upstream: Upstream,
-): Promise<void> {
+): Promise<boolean> {
   const isClosedByProgram = watchDestroy(response);
   let hasClientLeft = false;
   const stopWatching = onResponseEnd(response, () => {
@@ -33,8 +34,10 @@ export async function runAbortable(
   });
   try {
     await handler();
+    return hasClientLeft && upstream.isObeyed;
   } catch (error) {
     if (!hasClientLeft || !reportsDisconnect(error)) throw error;
+    return true;
   } finally {
     stopWatching();
     upstream.onSignalRead = undefined;
