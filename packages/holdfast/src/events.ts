@@ -22,12 +22,12 @@ export interface HoldfastEvents {
   acquired: { name: string; fencingToken: number; ttlMs: number; tookMs: number; handedOff: boolean };
   /**
    * A wait ended, with or without a lease. The outcome `shared` means that `singleFlight` got the outcome of
-   * another process's run.
+   * another process's run, and `skipped` that a try with a `waitMs` has reported that it did not acquire.
    */
   waited: {
     name: string;
     waitedMs: number;
-    outcome: 'acquired' | 'shared' | 'timeout' | 'aborted' | 'deadlock' | 'failed';
+    outcome: 'acquired' | 'shared' | 'skipped' | 'timeout' | 'aborted' | 'deadlock' | 'failed';
   };
   /** A release by this instance made the next waiter the holder. */
   handedOff: { name: string; fencingToken: number; heldMs: number };

@@ -15,25 +15,6 @@ const KINDS = Object.entries({
 });
 
 describe.each(KINDS)('%s', (_, make) => {
-  it.each(['tryAcquire', 'tryUse'])(
-    '%s warns about a waitMs of its own, and still does not wait',
-    async (call) => {
-      await using holdfast = Holdfast.inMemory();
-      const warnings = recorded(holdfast, 'warning');
-      const lock = make(holdfast);
-      await using _held = await lock.acquire();
-      const attempt = (options?: { waitMs: number }) =>
-        call === 'tryUse' ? lock.tryUse(() => {}, options) : lock.tryAcquire(options);
-      await attempt();
-      await attempt({ waitMs: 0 });
-      expect(warnings).toEqual([]);
-      await attempt({ waitMs: Infinity });
-      expect(warnings).toEqual([
-        { code: 'HOLDFAST_OPTION_IGNORED', message: expect.stringMatching(/waitMs has no effect.*acquire/) },
-      ]);
-    },
-  );
-
   it('a method that is called without its lease says how to call it', async () => {
     await using holdfast = Holdfast.inMemory();
     await using lease = await make(holdfast).acquire();

@@ -172,6 +172,15 @@ test('records the blocking process, and the reason for a failed wait', async () 
   expect(wait).toMatchObject({ status: { code: SpanStatusCode.ERROR }, links: [] });
 });
 
+test('the wait of a try that skips is no error', async () => {
+  await using _ = await other.holdfast.lock('taken').acquire();
+  await under(() => here.holdfast.lock('taken').tryAcquire({ waitMs: 300 }));
+  expect(recorded.getFinishedSpans().find(({ name }) => name === 'wait taken')).toMatchObject({
+    attributes: { 'error.type': 'skipped' },
+    status: { code: SpanStatusCode.UNSET },
+  });
+});
+
 test('traces semaphores and read-write locks, but only inside a recording span', async () => {
   const semaphore = here.holdfast.semaphore('api', { limit: 1 });
   const book = here.holdfast.readWrite('book');

@@ -4,11 +4,11 @@
  */
 import type { Span, SpanContext, Tracer } from '@opentelemetry/api';
 import { AcquireTimeoutError, DeadlockError, HoldfastError } from '../../errors.ts';
-import type { HoldEnd, ObservedHold, WaitEnd } from '../../session/observer.ts';
+import { type HoldEnd, type ObservedHold, TURNED_AWAY, type WaitEnd } from '../../session/observer.ts';
 import type { Session } from '../../session/session.ts';
 import type { Target } from '../../store/target.ts';
 import { Registry } from '../../util/registry.ts';
-import { isLoss, NAME, TOKEN } from './attributes.ts';
+import { ERROR_TYPE, isLoss, NAME, TOKEN } from './attributes.ts';
 import { end, HoldSpan, recordedContext, SpanBatcher } from './hold-span.ts';
 import { type Holder, holderOf } from './holder.ts';
 
@@ -55,7 +55,9 @@ export class Spans {
     return (how) => {
       clearTimeout(lookup);
       if ('grant' in how) span.setAttribute(TOKEN, how.grant.fencingToken);
-      end(span, 'error' in how ? reasonOf(how.error) : undefined);
+      // A skip is an ordinary result of a try, so its span does not get the status of an error.
+      if ('error' in how && how.error === TURNED_AWAY) span.setAttribute(ERROR_TYPE, 'skipped').end();
+      else end(span, 'error' in how ? reasonOf(how.error) : undefined);
     };
   }
 

@@ -82,6 +82,16 @@ test('tryAcquire warns, and rejects after four replies that outlast the lease', 
   expect(warnings).toMatchObject([{ code: 'HOLDFAST_TTL_TOO_SHORT' }]);
 });
 
+test('a try that waits rejects if its own leases have used up its wait', async () => {
+  const clock = stoppedClock();
+  const { holdfast } = await controlled(server());
+  const blocked = vi.fn(() => clock.block(TTL));
+  holdfast.on('acquired', blocked);
+  const call = holdfast.lock(freshName(), ONCE).tryUse(() => {}, { waitMs: 1.5 * TTL });
+  await expect(call).rejects.toThrow('has not run');
+  expect(blocked).toHaveBeenCalledTimes(2);
+});
+
 test('a try skips if somebody else has taken the lock since its own lease expired', async () => {
   const clock = stoppedClock();
   const { holdfast, wire } = await controlled(server());
