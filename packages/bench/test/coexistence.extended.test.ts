@@ -6,11 +6,11 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { Redlock as Fork } from '@sesamecare-oss/redlock';
 import { Holdfast } from 'holdfast';
-import { Mutex as DropInMutex, Semaphore as DropInSemaphore } from 'holdfast/redis-semaphore';
+import { Mutex as DropInMutex } from 'holdfast/redis-semaphore';
 import { Redlock as DropIn } from 'holdfast/redlock';
 import DropIn4 from 'holdfast/redlock4';
 import { Redis } from 'ioredis';
-import { Mutex, Semaphore } from 'redis-semaphore';
+import { Mutex } from 'redis-semaphore';
 import Redlock5 from 'redlock';
 import Redlock4 from 'redlock4';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -209,21 +209,4 @@ describe.each(Object.entries(PAIRS))('sharing a lock with %s', (title, { before,
     over = true;
     await Promise.all(workload);
   });
-});
-
-test('a drop-in semaphore and the original enforce separate limits', async () => {
-  const client = connect();
-  const inside = { before: 0, after: 0 };
-  const visit = async (side: keyof typeof inside, limit: number, semaphore: MutexLike) => {
-    await semaphore.acquire();
-    expect(++inside[side]).toBeLessThanOrEqual(limit);
-    await new Promise(setImmediate);
-    inside[side]--;
-    await semaphore.release();
-  };
-  const visits = Array.from({ length: 10 }, () => [
-    visit('before', 2, new Semaphore(client, 'api', 2)),
-    visit('after', 3, new DropInSemaphore(client, 'api', 3)),
-  ]);
-  await Promise.all(visits.flat());
 });

@@ -2,7 +2,13 @@
  * Tells `holdfast/opentelemetry` about a drop-in's acquire whose last attempt has failed. The failure is
  * translated to the error that Holdfast's own API would have thrown, so that both are counted alike.
  */
-import { AcquireTimeoutError, HoldfastError, QuorumError, type Subject } from '../../errors.ts';
+import {
+  AcquireTimeoutError,
+  ConnectionError,
+  HoldfastError,
+  QuorumError,
+  type Subject,
+} from '../../errors.ts';
 import { failureError } from '../../failure/explain.ts';
 import { dropInObservers } from '../../session/drop-in-observers.ts';
 import { type DropInFailure, isFailure, NotOurs } from './handle.ts';
@@ -30,6 +36,7 @@ export function reportFailure(
 }
 
 function translated(servers: Servers, subject: Subject, failure: DropInFailure): unknown {
+  if (failure instanceof NotOurs && failure.cause instanceof ConnectionError) return failure.cause;
   if (isContention(servers, failure)) return new AcquireTimeoutError(subject, 0);
   if (failure.cause instanceof HoldfastError) return failure.cause;
   if (servers.connections.length > 1) return new QuorumError(subject, servers.majority, []);

@@ -27,6 +27,22 @@ export const ORIGINALS: Libraries = {
   semaphore: require('redis-semaphore'),
 };
 
+/** A semaphore of that library, of the class that suits the clients and the weight. By default, it tries once. */
+export function permitOf(
+  library: Any,
+  clients: readonly object[],
+  name: string,
+  limit: number,
+  more: Any = {},
+): Any {
+  const { weight, ...given } = more;
+  const [servers, prefix] = clients.length > 1 ? [clients, 'Redlock'] : [clients[0], ''];
+  const options = { acquireAttemptsLimit: 1, lockTimeout: 600_000, ...given };
+  return weight === undefined
+    ? new library[`${prefix}Semaphore`](servers, name, limit, options)
+    : new library[`${prefix}MultiSemaphore`](servers, name, limit, weight, options);
+}
+
 export interface World extends AsyncDisposable {
   readonly clients: Redis[];
   readonly redis: Redis;

@@ -64,6 +64,12 @@ const zrem: Command = (keyspace, key = '', ...members) => {
   return removed;
 };
 
+const zremrangebyscore: Command = (keyspace, key = '', min = '', max = '') => {
+  const set = keyspace.sortedSet(key);
+  const within = set?.slice(0, set.size).filter(({ score }) => score >= double(min) && score <= double(max));
+  return zrem(keyspace, key, ...(within ?? []).map(({ member }) => member));
+};
+
 const zpopmin: Command = (keyspace, key = '') => {
   const set = keyspace.sortedSet(key);
   const first = set?.slice(0, 1) ?? [];
@@ -90,6 +96,7 @@ const zrank: Command = (keyspace, key = '', member = '') => keyspace.sortedSet(k
 export const sortedSetCommands = {
   ZADD: zadd,
   ZREM: zrem,
+  ZREMRANGEBYSCORE: zremrangebyscore,
   ZPOPMIN: zpopmin,
   ZCARD: zcard,
   ZSCORE: zscore,
