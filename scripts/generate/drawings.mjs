@@ -20,7 +20,7 @@ await runToEnd(async (cleanup) => {
   const { label, connections } = await ownServer(cleanup);
   const drawings = {};
   const wanted = Object.entries(RULES).flatMap(([fault, rule]) =>
-    [rule.shown, rule.variant?.shown ?? []].flat().map((shown) => [fault, shown]),
+    [rule, ...Object.values(rule.variants ?? {})].flatMap(({ shown }) => (shown ? [[fault, shown]] : [])),
   );
   for (const [fault, shown] of wanted) {
     const scenario = steps

@@ -26,8 +26,8 @@ export interface Finding {
 export interface DetailedFinding extends Finding {
   /** `file:line` of the acquire that it belongs to. */
   readonly lock: string;
-  /** The lab's scenario whose diagram explains it. */
-  readonly scenario: string;
+  /** The lab's scenario whose diagram explains it, if there is one. */
+  readonly scenario: string | undefined;
   readonly code: readonly { readonly line: number; readonly text: string }[];
   readonly silenced?: string;
 }

@@ -18,9 +18,10 @@ import { hasLiteral } from './rules/hold.ts';
 import type { Verdict } from './rules/judge.ts';
 import type { Violation } from './rules/rule.ts';
 import { RULES } from './rules/rules.ts';
-import { ttlOf } from './rules/ttl.ts';
+import { guessedTtl, type Ttl, ttlOf } from './rules/ttl.ts';
 import { misspeltLines, silenceOf } from './silence/comments.ts';
 import { commentsOnEntry, commentsOnUnread, type DoubtComment } from './silence/doubts.ts';
+import type { Language } from './syntax/code.ts';
 import { REDIS, REDIS_BY_NAME } from './vocabulary.ts';
 
 export interface Scan {
@@ -80,7 +81,9 @@ export async function scan(
       ...unsupported.map((path) => ({ path, named: false })),
     ],
   );
-  const verdicts = reviewed.map((one) => unlessUntaken(one, byPath, calledElsewhere)).sort(byLocation);
+  const verdicts = withoutExplained(reviewed.map((one) => unlessUntaken(one, byPath, calledElsewhere))).sort(
+    byLocation,
+  );
   progress?.('analysing', sources.length, sources.length);
 
   const [findings, inTests, silenced]: [DetailedFinding[], DetailedFinding[], DetailedFinding[]] = [
@@ -200,6 +203,16 @@ function unlessUntaken(
   };
 }
 
+/** A line with a finding has been understood, so it is not also a possible lock. */
+function withoutExplained(verdicts: readonly Verdict[]): Verdict[] {
+  const explained = new Set(
+    verdicts.flatMap(({ violations }) => violations.map(({ file, line }) => `${file}:${line}`)),
+  );
+  return verdicts.filter(
+    ({ status, file, line }) => status !== 'not-understood' || !explained.has(`${file}:${line}`),
+  );
+}
+
 /** Whoever silences `no-expiry` ends the lock in another way, so it can change hands after all. */
 function withLatent(verdict: Verdict, byPath: ReadonlyMap<string, Source>): Verdict {
   const { violations, latent = [] } = verdict;
@@ -253,23 +266,24 @@ function entryOf(verdict: Verdict, { context }: Source): InventoryEntry {
   };
 }
 
+/** A renewal keeps its own expiry. A guess is only for code that names none. */
+function ttlFor({ fault, event, verdict }: Found, language: Language): Ttl {
+  if (fault === 'blind-renew') return ttlOf(event?.expiry, language);
+  // Some caller passes no expiry, so a variable that stands for it would be empty again.
+  const isEndless = verdict.timeout === 'no' && verdict.client === undefined;
+  return isEndless && !/^\d+$/.test(verdict.expiry?.amount ?? '')
+    ? guessedTtl(language)
+    : ttlOf(verdict.expiry, language);
+}
+
 const CONTEXT_LINES = 1;
 
-function explained(
-  { file, line, fault, sure, key, verdict, isVariant }: Found,
-  source: Source,
-  project: readonly Source[],
-  shown: string,
-): DetailedFinding {
+function explained(found: Found, source: Source, project: readonly Source[], shown: string): DetailedFinding {
+  const { file, line, fault, sure, key, verdict, variant } = found;
   const { text, language, context } = source;
   const rule = RULES[fault];
-  const { title, why, fix: ofLock, shown: diagram } = { ...rule, ...(isVariant && rule.variant) };
+  const { title, why, fix: ofLock, shown: diagram } = { ...rule, ...(variant && rule.variants?.[variant]) };
   const fix = (verdict.kind === 'lock' && ofLock) || wholeSemaphore;
-  // A deadline that the code enforces itself is not read, so the fix has to guess one.
-  const hasOwnDeadline =
-    verdict.expiry === undefined &&
-    (verdict.kind === 'semaphore' || verdict.violations.some((one) => one.fault === 'client-clock'));
-  const timeout = hasOwnDeadline ? 'no' : verdict.client ? 'yes' : verdict.timeout;
   const from = Math.max(1, line - CONTEXT_LINES);
   const code = text
     .split('\n')
@@ -284,13 +298,9 @@ function explained(
     lock: `${verdict.file}:${verdict.line}`,
     title,
     why,
-    fix: fix(
-      verdict.client ?? clientOf(source, line, project),
-      ttlOf(verdict.expiry, timeout, language),
-      verdict.library,
-    ),
+    fix: fix(verdict.client ?? clientOf(source, line, project), ttlFor(found, language), verdict.library),
     shown,
-    scenario: diagram.scenario,
+    scenario: diagram?.scenario,
     ...(context && { context }),
     code,
   };

@@ -41,6 +41,11 @@ export const FORCED =
   /\b(force|forcibly|reset|admin|break|sweep|purge|flush|stale|ghost|expired|stuck|orphan(ed)?)\b|\b(clear|clean|cleanup) (all|expired)\b/;
 /** Functions that remove the holders that have crashed. */
 export const SWEEP = /\b(stale|expired|dead|prune|reap|sweep)\b/;
+/** A logger's method that also throws. This pattern matches the name itself. */
+export const THROWS = /throw|raise/i;
+/** Calls that send a response or a message. */
+export const SENDS_MESSAGE =
+  /^(set )?(send|write|json|text|html|end|status|code|head(er)?|render|respond|emit)\b/;
 /** Other uses of SET NX and of counters. */
 export const NOT_A_LOCK =
   /dedup|idempot|\bnonce|\bseen\b|throttl|\brate ?limit|cool ?down|debounc|lockout|\botp\b|\bonce\b|\bsent\b|\bprocessed\b|\bnotified\b|\b(login|failed) (attempt|fail)/;

@@ -1,6 +1,6 @@
 /** A path ends where the program does, and cleanup runs only if the language runs it. */
 import { describe, expect, test, vi } from 'vitest';
-import { faultsIn, scanFiles, UNLOCK } from './project.ts';
+import { faultsIn, scanFiles, UNLOCK, verdictOn } from './project.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -101,6 +101,8 @@ function review(
 
 const ENDLESS = ['no-expiry certain'];
 const RELEASES_OTHERS = 'releases-others-lock likely';
+/** A call that was not followed may still throw, and then the refused caller's work is only a doubt. */
+const GOES_ON = expect.stringMatching(/^(releases-others-lock likely|note)$/);
 const LONG = 'report(1, 2, 3);'.repeat(20);
 
 describe.each<[Extension, string, 'skips' | 'runs', string?]>([
@@ -162,13 +164,15 @@ test.for<[Extension, string, string?]>([
   ['go', 'log.Printf("busy")'],
   ['java', 'entry.exit()'],
 ])('in .%s, the path goes on after %s (%#)', async ([extension, call, head]) => {
-  expect(await review(extension, call, 'before', head)).toContain(RELEASES_OTHERS);
+  const { check, around } = SCRIPTS[extension];
+  const text = (head ?? '') + around(check.replace('EXIT', call), '');
+  expect(await verdictOn({ [`cron.${extension}`]: text })).toContainEqual(GOES_ON);
 });
 
 test('a parameter named process is not the process', async () => {
   const { check, around } = SCRIPTS.js;
   const text = around(check.replace('EXIT', 'process.exit()'), '').replace('(token)', '(token, process)');
-  expect(await faultsIn('a.js', text)).toContain(RELEASES_OTHERS);
+  expect(await verdictOn({ 'a.js': text })).toContainEqual(GOES_ON);
 });
 
 const python = (handler: string): string =>

@@ -1,5 +1,5 @@
 /** What the code does after an acquire has failed with an error that it does not pass on. */
-import { callStack } from '../analysis/values/event.ts';
+import { callStack, type Unfollowed } from '../analysis/values/event.ts';
 import { identity, truth } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
 import type { Code, Fn } from '../syntax/code.ts';
@@ -94,20 +94,14 @@ export function proceeding(holds: readonly Hold[]): Proceeding | undefined {
 }
 
 /** Before the work, it runs code that may throw, such as a call that no holder makes with these arguments. */
-function mayBeStopped(
-  { acquire, calls, doubtfulCalls }: Hold,
-  work: readonly Work[],
-  won: readonly Hold[],
-): boolean {
-  const last = calls.findLastIndex((call) =>
+function mayBeStopped({ calls, unfollowed }: Hold, work: readonly Work[], won: readonly Hold[]): boolean {
+  const last = calls.findLast((call) =>
     work.some((one) => workId(one) === workId(call) || isSameCall(one, call)),
   );
-  const usual = won.flatMap((hold) => hold.calls);
-  return (
-    guardsOf(acquire).some(hasUnreadBranch) ||
-    calls.slice(0, last + 1).some((call) => doubtfulCalls.has(call)) ||
-    calls.slice(0, last).some((call) => !usual.some((one) => isSameCall(one, call)))
-  );
+  const usual = won.flatMap((hold) => hold.unfollowed);
+  return unfollowed
+    .slice(0, last ? unfollowed.indexOf(last) : 0)
+    .some((code) => !usual.some((one) => isSameCall(one, code)));
 }
 
 /** Only holders send some command or make some assignment, so the calls that all make may need no lock. */
@@ -135,13 +129,6 @@ function guardsOf(acquire: Hold['acquire']): Guard[] {
     });
   }
   return guards;
-}
-
-/** Ruby's `fail`, PHP's `die` and a `goto` are read as mere names, or not at all. */
-function hasUnreadBranch(guard: Guard): boolean {
-  const isUnread = (code: Code | undefined): boolean =>
-    code?.is === 'block' ? code.items.some(isUnread) : code?.is === 'name' || code?.is === 'nothing';
-  return (guard.is === 'if' ? [guard.then, guard.else] : [guard.right]).some(isUnread);
 }
 
 /** `if token: totals[id] += 1` */
@@ -185,8 +172,8 @@ function holdersWork(won: readonly Hold[], holds: readonly Hold[]): Work[] {
 const repeats = (hold: Hold, call: Work): boolean =>
   hold.calls.some((one) => workId(one) === workId(call) || isSameCall(one, call));
 
-function isSameCall(one: Work, other: Work): boolean {
-  const written = ({ name, args = [] }: Work): string =>
+function isSameCall(one: Unfollowed, other: Unfollowed): boolean {
+  const written = ({ name, args = [] }: Unfollowed): string =>
     `${name} ${args.map(({ value }) => `${identity(value)} ${truth(value)}`)}`;
   return written(one) === written(other);
 }

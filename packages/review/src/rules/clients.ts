@@ -154,7 +154,7 @@ export const CLIENTS = {
     granted: TRUE,
     run: (script, ttl) =>
       script === 'RELEASE'
-        ? `take it with $lock = Cache::lock($name, ${ttl.seconds}), and call $lock->release()`
+        ? `take it with $lock = Cache::lock($name, ${ttl.seconds}), and call $lock->release()${ttl.caveat && `.${ttl.caveat}`}`
         : beyondCache(script, ttl),
   },
   laravelRedis: {

@@ -3,6 +3,7 @@ import { groupBy } from '../multimap.ts';
 import type { Access, Hold } from './hold.ts';
 import { inCommonCaller, locationId, locationOf } from './location.ts';
 import type { Attempts, Lock } from './lock.ts';
+import { mayBeSkipped } from './refusal.ts';
 import { type Violation, violation } from './rule.ts';
 import { clocksOf, isClientClock } from './timeout.ts';
 
@@ -35,8 +36,9 @@ export function unguardedReleases(lock: Lock): Violation[] {
       site[0].event,
     );
     // In another file and on no path from the acquire, it may be maintenance code.
-    const inferred =
+    const isApart =
       found.file !== locationOf(acquire).file && site.every((access) => elsewhere.deletes.includes(access));
+    const inferred = isApart || (found.fault === 'blind-delete' && site.some((one) => one.mayBeChecked));
     violations.push({ ...found, inferred });
   }
   return violations;
@@ -76,7 +78,7 @@ function refusedDeletesIn(holds: readonly Hold[], won: readonly Hold[]): Violati
           hold.overwritten ||
           (!isRelease && hold.readsKey && locationOf(event).scope !== locationOf(hold.acquire).scope) ||
           (event.atomic !== undefined && event.atomic === hold.acquire.atomic) ||
-          (isRelease && (!always || hold.recurses))
+          (isRelease && (!always || hold.recurses || mayBeSkipped(event, hold, holds)))
         )
           return [];
         return [

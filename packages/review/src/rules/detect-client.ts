@@ -27,7 +27,7 @@ const JAVASCRIPT_CALLS: Signs = [
     /\b(NX: true|[EP]X: |condition: ['"]NX)|\.(setNX|p?[sS]etEx|pExpire|[hsz][A-Z]\w+|incrBy|evalSha)\(/,
   ],
 ];
-/** Before version 4, node-redis had the same syntax as ioredis. */
+/** Before version 4, node-redis had no options object. */
 const OLD_NODE_REDIS = /\.set\(.{0,200}(?<!condition:) ['"](NX|nx)['"]|\.setnx\(/;
 
 /** A call that a storage wrapper is unlikely to have. */
@@ -70,9 +70,6 @@ const SIGNS: Partial<Record<Language, Signs>> = {
   ],
 };
 const MOST_COMMON: Partial<Record<Language, Client>> = {
-  javascript: CLIENTS.ioredis,
-  typescript: CLIENTS.ioredis,
-  tsx: CLIENTS.ioredis,
   php: CLIENTS.phpredis,
   python: CLIENTS.redisPy,
   ruby: CLIENTS.redisRb,
@@ -130,7 +127,7 @@ export function clientOf(source: Source, line: number, project: readonly Source[
   const client = cacheOf(source, code, project) ?? namedClient(source, project);
   if (source.language === 'kotlin') return inKotlin(client);
   if (client === CLIENTS.redisPy && isAsync(source, line)) return withAwait(client);
-  return client === CLIENTS.nodeRedis && OLD_NODE_REDIS.test(source.text) ? CLIENTS.ioredis : client;
+  return client === CLIENTS.nodeRedis && OLD_NODE_REDIS.test(source.text) ? CLIENTS.other : client;
 }
 
 /** The function at this line is `async`, and the file awaits a command or imports an asynchronous client. */
@@ -148,7 +145,7 @@ function namedClient(source: Source, project: readonly Source[]): Client {
   const find = (among: Signs, { text }: Source): Client | undefined =>
     among.find(([, sign]) => sign.test(text))?.[0];
   const own = find(signs, source) ?? (signs === JAVASCRIPT ? find(JAVASCRIPT_CALLS, source) : undefined);
-  if (own !== undefined) return own;
+  if (own !== undefined) return unlessMixed(own, [source]);
   // Upstash and GLIDE take no positional options, so a neighbour that uses them says nothing about such a
   // file.
   const isPositional = /\.set\(.{0,200}, ['"]NX['"]/i.test(source.text);
@@ -156,9 +153,16 @@ function namedClient(source: Source, project: readonly Source[]): Client {
     client !== undefined && !(isPositional && (client === CLIENTS.upstash || client === CLIENTS.glide));
   const closeness = (other: Source): number =>
     importsModule(source, other) ? Number.MAX_SAFE_INTEGER : proximity(other.path, source.path);
-  const [nearest] = project
-    .filter((other) => signsOf(other) === signs && fits(find(signs, other)))
-    .sort((a, b) => closeness(b) - closeness(a));
+  const others = project.filter((other) => signsOf(other) === signs && fits(find(signs, other)));
+  const [nearest] = others.sort((a, b) => closeness(b) - closeness(a));
   if (!REDIS.test(source.text) && !CLIENT_CALL.test(source.text)) return CLIENTS.wrapper;
-  return (nearest && find(signs, nearest)) ?? MOST_COMMON[source.language] ?? CLIENTS.other;
+  const client = (nearest && find(signs, nearest)) ?? MOST_COMMON[source.language] ?? CLIENTS.other;
+  const imported = others.filter((other) => importsModule(source, other));
+  return unlessMixed(client, imported.length > 0 ? imported : others);
+}
+
+/** node-redis silently ignores the options of ioredis, so those are suggested only if no other client is in sight. */
+function unlessMixed(client: Client, files: readonly Source[]): Client {
+  const isMixed = client === CLIENTS.ioredis && files.flatMap(importedClients).some((one) => one !== client);
+  return isMixed ? CLIENTS.other : client;
 }

@@ -14,6 +14,7 @@ import { CLIENTS } from './clients.ts';
 import { importedClients, importsModule } from './detect-client.ts';
 import type { Fault } from './fault.ts';
 import type { Verdict } from './judge.ts';
+import { RULES } from './rules.ts';
 
 const NX = /^nx$/i;
 const EXPIRY = /^[ep]x(at)?$/i;
@@ -35,19 +36,19 @@ export function withIgnoredOptions(
     const source = project.find(({ path }) => path === sent?.file);
     const ignored = sent && source ? ignoredOptions(sent.call, source, project) : [];
     if (ignored.length === 0) continue;
-    const note = `node-redis ignores ${ignored.join(' and ')} in this form; it expects { NX: true, PX: ms }`;
     const isEndless = ignored.some((one) => EXPIRY.test(one));
     const faults: Fault[] = isEndless ? ['no-expiry'] : [];
     if (ignored.some((one) => NX.test(one))) faults.push('two-holders');
+    const latent = verdict.violations.filter(({ fault }) => isEndless && RULES[fault].needsExpiry);
     return {
       ...verdict,
-      note,
       client: CLIENTS.nodeRedis,
       timeout: isEndless ? 'no' : verdict.timeout,
       violations: [
-        ...faults.map((fault) => ({ fault, file, line, key: verdict.key })),
-        ...verdict.violations,
+        ...faults.map((fault) => ({ fault, file, line, key: verdict.key, variant: 'ignored' })),
+        ...verdict.violations.filter((one) => !latent.includes(one)),
       ],
+      latent: [...(verdict.latent ?? []), ...latent],
     };
   }
   return verdict;

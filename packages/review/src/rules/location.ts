@@ -1,6 +1,7 @@
 /** The reported location of an event, and the names of its enclosing functions. */
 
-import { callStack, type Event } from '../analysis/values/event.ts';
+import { basename } from 'node:path';
+import { callStack, type Event, type Place } from '../analysis/values/event.ts';
 import type { Scope } from '../analysis/values/scope.ts';
 import type { Fn } from '../syntax/code.ts';
 import { verbOf } from '../syntax/verbs.ts';
@@ -92,6 +93,15 @@ export function forwardedAt({ scope, line }: Event): Pick<Location, 'file' | 'li
 export function locationId(event: Event): string {
   const { file, line } = locationOf(event);
   return `${file}:${line}`;
+}
+
+/** A call as a note on the lock names it: `retry() on line 7`. */
+export function mentionOf(
+  { name, unit, line }: Pick<Place, 'unit' | 'line'> & { readonly name: string },
+  acquire: Event,
+): string {
+  const call = /^[\w$]+[!?]?$/.test(name) ? `${name}()` : 'the code';
+  return `${call} on line ${line}${unit.path === locationOf(acquire).file ? '' : ` of ${basename(unit.path)}`}`;
 }
 
 /** `file:line` of each frame of the event's call stack. */

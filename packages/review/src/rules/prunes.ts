@@ -94,15 +94,16 @@ export function isRateLimit(use: Use, leaves: readonly Event[]): boolean {
   );
 }
 
-/** Whether the key as a whole gets an expiry. */
-export function hasExpiry(site: Site): boolean {
-  const onKey = onKeyOf(site);
+/** The commands that give the key as a whole an expiry. */
+export function expiriesOf(site: Site): Event[] {
+  const [onKey, [{ change }]] = [onKeyOf(site), site];
   const expires = (event: Event): boolean =>
     (event.what === 'expire' || (event.what === 'write' && event.timeout === 'yes')) && onKey(event);
-  if (site.some(({ change }) => change.expiry !== undefined)) return true;
-  if (site[0].change.how !== 'counter') return contextOf(site).some(expires);
-  return pathsOf(site).some(
-    (path) =>
-      path.some(expires) && (takesPermit(path, site[0].change) || !path.filter(onKey).some(keepsTimes)),
-  );
+  const others =
+    change.how === 'counter'
+      ? pathsOf(site)
+          .filter((path) => takesPermit(path, change) || !path.filter(onKey).some(keepsTimes))
+          .flat()
+      : contextOf(site);
+  return [...site.flatMap((use) => (use.change.expiry ? use.change : [])), ...others.filter(expires)];
 }

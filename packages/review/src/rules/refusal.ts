@@ -1,20 +1,92 @@
 /** Code that goes on although the lock was refused. */
+import { callStack, type Event, type Unfollowed } from '../analysis/values/event.ts';
+import { identity, NULL, plain, truth, type Value } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
-import { type Hold, releases } from './hold.ts';
+import type { Call, Code } from '../syntax/code.ts';
+import { namesIn } from '../syntax/walk.ts';
+import { SENDS_MESSAGE, words } from '../vocabulary.ts';
+import { type Hold, releases, workId } from './hold.ts';
+import { nestings } from './unawaited.ts';
 
 const ASSERTION = /^(assert|check(state|argument|notnull)?$|require|ensure|invariant|istrue|abort|throw)/i;
 
 /** It takes the lock over, or passes the reply to a call that is meant to throw. */
-export function handlesRefusal({ got, overwritten, clocks, calls }: Hold): boolean {
-  return got === 'no' && (overwritten || clocks.length > 0 || calls.some(isAssertion));
+export function handlesRefusal({ got, overwritten, clocks, unfollowed }: Hold): boolean {
+  return got === 'no' && (overwritten || clocks.length > 0 || unfollowed.some(isAssertion));
 }
 
-function isAssertion({ name, args = [] }: Hold['calls'][number]): boolean {
+function isAssertion({ name, args = [] }: Unfollowed): boolean {
   const first = args[0]?.value;
   return (
     ASSERTION.test(name) &&
     (first?.is === 'reply' || (first?.is === 'constant' && typeof first.value === 'boolean'))
   );
+}
+
+/**
+ * The code that may keep a refused caller from the work, as `ctx.throw(409)` does. It was not followed, and no
+ * holder runs it with the same operands. Takes the holds of one entry point.
+ */
+export function possibleExits(refused: Hold, holds: readonly Hold[]): Unfollowed[] {
+  const [winnerReleases, refusedReleases] = ['yes', 'no'].map((got) =>
+    holds.some((hold) => hold.got === got && releases(hold)),
+  );
+  // If the check is inverted, only a refused caller does the work.
+  if (refusedReleases && !winnerReleases) return [];
+  const usual = new Set(
+    holds.flatMap(({ got, unfollowed }) => (got === 'yes' ? unfollowed.map(signature) : [])),
+  );
+  const { unfollowed, criticalSection } = refused;
+  const end = refusedReleases
+    ? unfollowed.findLastIndex((one) => criticalSection.has(workId(one))) + 1
+    : undefined;
+  return unfollowed.slice(0, end).filter((one) => !usual.has(signature(one)));
+}
+
+const signature = (code: Unfollowed): string =>
+  `${workId(code)} ${[code.of ?? NULL, ...(code.args ?? []).map(({ value }) => value)].map(withTruth)}`;
+
+/** Unlike `identity`, it tells a grant from a refusal, also inside another value. */
+function withTruth(given: Value): string {
+  const value = plain(given);
+  if (value.is === 'object') return `${value.entries.map(([, one]) => withTruth(one))}`;
+  if (value.is === 'list') return `${value.items.map(withTruth)}`;
+  if (value.is === 'made' || value.is === 'instance')
+    return `${value.args.map((one) => withTruth(one.value))}`;
+  return `${identity(value)} ${truth(value)}`;
+}
+
+/** It is a part of sending a response or a message, or it computes an argument, so it is meant to return. */
+export function probablyReturns({ name, call, scope }: Unfollowed): boolean {
+  const [nesting = []] = nestings(scope.fn.body, (code) => code === call);
+  const sends = (one: Pick<Call, 'name' | 'of'>): boolean =>
+    SENDS_MESSAGE.test(words(one.name)) || (one.name === 'Error' && namesIn(one.of)[0] === 'http');
+  return (
+    sends(call ?? { name }) ||
+    nesting.some((one, i) => i > 0 && one.is === 'call' && (one.of !== nesting[i - 1] || sends(one)))
+  );
+}
+
+/** Whether a refused caller gets to the work and to this release only if a call that may throw returns. */
+export function mayBeSkipped(release: Event, refused: Hold, holds: readonly Hold[]): boolean {
+  const exit = possibleExits(refused, holds).find((one) => !probablyReturns(one));
+  return exit !== undefined && ignoresRefusal(holds) && !runsAfterThrow(release, exit);
+}
+
+/** The cleanup is in a `finally` around the call, or was registered before it, as with `defer` and `using`. */
+function runsAfterThrow(cleanup: Event, call: Event): boolean {
+  return callStack(cleanup).some(({ scope, line }) => {
+    const from = callStack(call).find((frame) => frame.scope === scope)?.line;
+    if (from === undefined) return false;
+    const around = (at: number): Code[] => nestings(scope.fn.body, (code) => code.line === at).flat();
+    const [ofCall, ofCleanup] = [around(from), around(line)];
+    return (
+      line < from ||
+      ofCall.some(
+        (one) => one.is === 'try' && ofCall.includes(one.body) && ofCleanup.includes(one.finally as Code),
+      )
+    );
+  });
 }
 
 /** From some entry point, a refused contender works and releases, and a holder does no other work. */

@@ -12,13 +12,13 @@ interface Explanation {
   readonly why: string;
   /** For a lock. A semaphore has one fix for all its faults. `library`: the lock is not hand-written. */
   readonly fix?: (client: Client, ttl: Ttl, library?: string) => string;
-  /** The lab scenario that its diagram shows. */
-  readonly shown: { readonly step: string; readonly scenario: string };
+  /** The lab scenario that its diagram shows, if the lab has one for it. */
+  readonly shown: { readonly step: string; readonly scenario: string } | undefined;
 }
 
 export interface Rule extends Explanation {
-  /** What differs for another form of the same fault, in the violations that ask for it. */
-  readonly variant?: Partial<Explanation>;
+  /** What differs for other forms of the same fault, in the violations that name one. */
+  readonly variants?: Readonly<Record<string, Partial<Explanation>>>;
   /** The bug does harm only if the lock expires, because otherwise it cannot change hands while it is held. */
   readonly needsExpiry?: true;
   readonly checkLock?: (lock: Lock) => Violation[];
@@ -36,8 +36,10 @@ export interface Violation {
   readonly isUntraced?: boolean;
   /** Inferred from names or from a comparison of paths, so never `certain`. */
   readonly inferred?: boolean;
-  /** It is explained by the rule's `variant`. */
-  readonly isVariant?: boolean;
+  /** The name of the rule's variant that explains it. */
+  readonly variant?: string | undefined;
+  /** It depends on code that was not understood, so it is no finding, and the lock gets this note instead. */
+  readonly doubt?: string;
   /** The client's call in a forwarder, where a comment also silences it. */
   readonly forwardedAt?: Pick<Violation, 'file' | 'line'> | undefined;
 }

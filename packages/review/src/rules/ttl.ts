@@ -1,7 +1,6 @@
 /** A lock's expiry as source code, in each of the forms that the clients take. */
 import type { Expiry } from '../analysis/values/event.ts';
 import type { Language } from '../syntax/code.ts';
-import type { Timeout } from '../timeout.ts';
 
 export interface Ttl {
   /** SET's option, and its argument. */
@@ -11,53 +10,50 @@ export interface Ttl {
   readonly seconds: string;
   /** A value of the language's own type for durations. */
   readonly duration: string;
-  /** The number is not from the reviewed code. */
-  readonly isGuess?: boolean;
+  /** Empty if the amount is from the reviewed code, or else a sentence with a space before it. */
+  readonly caveat: string;
 }
 
-/** For a lock that has no expiry yet. */
-const DEFAULT: Expiry = { amount: '30000', unit: 'ms' };
-const UNREAD: Expiry = { amount: '', unit: 's' };
-/**
- * Names, numbers, calls and arithmetic. A quotient is left out, since the call that rounded it is not known.
- */
-const EXPRESSION = /^\w[\w.=*+() -]*$/;
-/** The analysis makes up such names for values, so they are not source code. */
-const INTERNAL_NAME = /\w \w|^(clock|random|value)$/;
-
-/** An expiry that could not be read becomes the placeholder `ttl`, never a number of our own. */
-export function ttlOf(expiry: Expiry | undefined, timeout: Timeout, language: Language): Ttl {
-  const chosen = (timeout === 'no' ? undefined : expiry) ?? (timeout === 'yes' ? UNREAD : DEFAULT);
-  return { ...inAllForms(chosen, language), isGuess: chosen === DEFAULT };
+/** For code that has no expiry yet. */
+export function guessedTtl(language: Language): Ttl {
+  const caveat = ' The expiry of 30 s is a guess: make it longer than the longest work.';
+  return inAllForms({ amount: '30000', unit: 'ms' }, language, caveat);
 }
 
-function inAllForms({ amount: given, unit }: Expiry, language: Language): Ttl {
-  const amount = inLanguage(EXPRESSION.test(given) && !INTERNAL_NAME.test(given) ? given : 'ttl', language);
+/** The code's own expiry. One that could not be read becomes a placeholder, never a number of our own. */
+export function ttlOf(expiry: Expiry | undefined, language: Language): Ttl {
+  if (expiry !== undefined && !expiry.amount.includes('\n')) return inAllForms(expiry, language, '');
+  const amount = inLanguage(/python|ruby/.test(language) ? 'ttl_ms' : 'ttlMs', language);
+  return inAllForms(
+    { amount, unit: 'ms' },
+    language,
+    ` Replace ${amount} with the code's own expiry, in milliseconds.`,
+  );
+}
+
+function inAllForms({ amount: given, unit }: Expiry, language: Language, caveat: string): Ttl {
+  const amount = inLanguage(given, language);
   const isNumber = /^\d+$/.test(amount);
-  const term = /[ *+-]/.test(amount.replace(/\(.*\)/, '')) ? `(${amount})` : amount;
+  const term = /[^\w.$@:]/.test(amount.replace(/\([^()]*\)|->/g, '')) ? `(${amount})` : amount;
   if (unit === 'duration') {
     const ms = durationToMs(term, language);
-    return { option: 'px', amount: ms, ms, seconds: `${ms} / 1000`, duration: amount };
+    // redis-py and Django take a `timedelta` or a number.
+    if (language === 'python')
+      return { option: 'ex', amount, ms, seconds: `${term}.total_seconds()`, duration: amount, caveat };
+    return { option: 'px', amount: ms, ms, seconds: `${ms} / 1000`, duration: amount, caveat };
   }
   const duration = toDuration(amount, unit, language);
-  if (unit === 'ms')
-    return {
-      option: 'px',
-      amount,
-      ms: amount,
-      seconds: isNumber ? String(Math.ceil(Number(amount) / 1000)) : `${term} / 1000`,
-      duration,
-    };
-  const ms = isNumber
-    ? String(Number(amount) * 1000)
-    : amount.includes('timedelta')
-      ? `int(${term}.total_seconds() * 1000)`
-      : `${term}${language === 'ruby' ? '.to_i' : ''} * 1000`;
-  return { option: 'ex', amount, ms, seconds: amount, duration };
+  if (unit === 'ms') {
+    const seconds = isNumber ? String(Math.ceil(Number(amount) / 1000)) : `${term} / 1000`;
+    return { option: 'px', amount, ms: amount, seconds, duration, caveat };
+  }
+  const ms = isNumber ? String(Number(amount) * 1000) : `${term}${language === 'ruby' ? '.to_i' : ''} * 1000`;
+  return { option: 'ex', amount, ms, seconds: amount, duration, caveat };
 }
 
 function durationToMs(duration: string, language: Language): string {
   if (language === 'go') return `${duration}.Milliseconds()`;
+  if (language === 'python') return `int(${duration}.total_seconds() * 1000)`;
   return language === 'csharp' ? `${duration}.TotalMilliseconds` : `${duration}.toMillis()`;
 }
 
@@ -68,14 +64,11 @@ function toDuration(amount: string, unit: 's' | 'ms', language: Language): strin
   return `Duration.of${unit === 's' ? 'Seconds' : 'Millis'}(${amount})`;
 }
 
-const VARIABLE_NAME = /(?<![\w.])[a-z]\w*\b(?!\()/g;
-const MEMBER_DOT = /(?<=[a-z])\./g;
-
-/** The analysis writes every language's fields as `self.name`. */
+/** The analysis writes every language's variables as `name`, and its fields as `self.name`. */
 function inLanguage(amount: string, language: Language): string {
-  if (language === 'python') return amount;
-  if (language === 'ruby') return amount.replaceAll('self.', '@').replaceAll('()', '');
-  if (language === 'go') return amount.replaceAll('self.', '');
-  const own = amount.replaceAll('self.', 'this.');
-  return language === 'php' ? own.replace(VARIABLE_NAME, '$$$&').replace(MEMBER_DOT, '->') : own;
+  if (language === 'python' || !/^[a-z][\w.]*$/.test(amount)) return amount;
+  if (language === 'ruby') return amount.replace(/^self\./, '@');
+  if (language === 'go') return amount.replace(/^self\./, '');
+  const own = amount.replace(/^self\./, 'this.');
+  return language === 'php' ? `$${own.replaceAll('.', '->')}` : own;
 }

@@ -3,6 +3,9 @@
 interface Node {
   /** The first line, 1-based. */
   readonly line: number;
+  /** Offsets in the file's text, for an expression that computes a value. */
+  start?: number;
+  end?: number;
   /** `...items`, `*items`, `**options` */
   readonly spread?: true;
   /** It is the operand of `await`. */
@@ -132,7 +135,7 @@ export interface Fn {
   readonly line: number;
   readonly owner?: Class;
   readonly unit: Unit;
-  /** It is declared `async` (JavaScript, Python). */
+  /** It is declared `async` (JavaScript, Python, C#). */
   readonly isAsync?: boolean;
   /** Decorators and annotations: `@contextmanager`, `@Scheduled`. */
   readonly decorators: readonly string[];

@@ -265,6 +265,8 @@ export function args(tree: Tree | undefined, reader: Reader): Argument[] {
 export const SHARED: Rules = {
   parenthesized_expression: inner,
   expression_statement: inner,
+  // The jump is not followed, so it may leave the function as such a call may.
+  goto_statement: (tree) => call(undefined, 'goto', [], tree.line),
   identifier: name,
   block,
   binary_expression: binaryRule,

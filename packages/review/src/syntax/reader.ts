@@ -23,6 +23,8 @@ interface NewFunction {
 const SPREAD =
   /^(spread_(element|expression)|(list|dictionary)_splat|(hash_)?splat_argument|variadic_unpacking)$/;
 
+const COMPUTES = new Set<Code['is']>(['call', 'binary', 'text', 'member']);
+
 export class Reader {
   readonly unit: Unit;
   readonly #rules: Rules;
@@ -67,6 +69,7 @@ export class Reader {
     if (tree === undefined) return { is: 'nothing', line: 0 };
     for (const member of enumMembersOf(tree, (one) => this.text(one))) this.unit.enumMembers.add(member);
     const code = this.#translate(tree);
+    if (COMPUTES.has(code.is) && code.start === undefined) [code.start, code.end] = [tree.start, tree.end];
     return SPREAD.test(tree.type) ? { ...code, spread: true } : code;
   }
 

@@ -162,7 +162,7 @@ export const JAVASCRIPT: Language = {
     const acquire = `reply = ${parts.acquire}`;
     return [
       "import { randomUUID } from 'node:crypto'",
-      ...scripts.map(([name, lua]) => `const ${name} = "${lua}"`),
+      ...scripts.map(([name, lua]) => `const ${name} = ${JSON.stringify(lua)}`),
       `const limit = ${LIMITS[kind]}`,
       "/** @param {import('ioredis').Redis} redis */",
       'export async function run(redis, work) {',
@@ -298,7 +298,7 @@ export const ASYNC_PYTHON: Language = {
     return [
       'import time, uuid',
       'from redis.asyncio import Redis',
-      ...scripts.map(([name, lua]) => `${name} = "${lua}"`),
+      ...scripts.map(([name, lua]) => `${name} = ${JSON.stringify(lua)}`),
       `limit = ${LIMITS[kind]}`,
       "async def run(r: Redis, work: 'Callable[[], Awaitable]'):",
       ...indented([
@@ -334,7 +334,7 @@ export const PYTHON: Language = {
 export function applied(parts: Parts, fix: string, { random }: Language): Parts {
   const isPython = random === py.token;
   const command = (start: string): string | undefined =>
-    new RegExp(`(await )?(redis|r)\\.${start}[^()]*\\)`).exec(fix)?.[0];
+    new RegExp(`(await )?(redis|r)\\.${start}[^()]*\\)`).exec(fix)?.[0].replace(/ttl(Ms|_ms)/, '30000');
   const unless = (test: string): string => (isPython ? `not (${test})` : `!(${test})`);
   const granted = /Proceed only if the reply is ('OK'|True|1)/.exec(fix)?.[1];
   const acquire = command('set\\(') ?? command('eval\\(PERMIT');

@@ -92,7 +92,7 @@ async function fixAndRun(language: Language, kind: Kind, mistakes: readonly Mist
     for (const fix of fixes.filter((one) => one.includes('30'))) expect(fix).toContain('is a guess');
 
   const fixed = fixes.reduce((parts, fix) => applied(parts, fix, language), faulty);
-  const source = language.source(fixed, kind, scriptsIn(findings));
+  const source = language.source(fixed, kind, scriptsIn(fixes));
   expect(summary(await scanFiles({ [language.file]: source }))[0], source).toContain('No bugs found');
   await runs.getOrInsertComputed(source, () => run(source, language.file, LIMITS[kind]));
 }

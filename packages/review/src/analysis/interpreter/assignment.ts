@@ -5,6 +5,7 @@ import { DURATION } from '../../vocabulary.ts';
 import { withDefault } from '../values/expiry-amount.ts';
 import { entry, memberOf, part } from '../values/operators.ts';
 import { get, type Scope, type State, set, withExpiry } from '../values/scope.ts';
+import { assignedTo } from '../values/source.ts';
 import { NULL, type Value } from '../values/value.ts';
 import type { Interpreter } from './interpreter.ts';
 import { successAfterError } from './tries.ts';
@@ -29,7 +30,7 @@ export function assign(assignment: Assignment, target: Code, value: Value, befor
     case 'index':
       return assignProperty(assignment, target, value, state);
     case 'name':
-      return assignVariable(assignment, target, value, state);
+      return assignVariable(assignment, target, assignedTo(target.name, value), state);
     default:
       return state;
   }
@@ -76,7 +77,7 @@ function assignProperty(
 ): State {
   const { interpreter, scope } = assignment;
   if (target.is === 'member' && target.of.is === 'self')
-    return set(state, `self ${scope.class?.name}.${target.name}`, value);
+    return set(state, `self ${scope.class?.name}.${target.name}`, assignedTo(target.name, value));
   if (target.of.is !== 'name') return state;
   const whole = interpreter.names.variable(target.of.name, state, scope);
   if (whole?.is !== 'object' && whole?.is !== 'list') return state;

@@ -8,9 +8,9 @@ import { amountOf } from '../values/expiry-amount.ts';
 import type { Outcome } from '../values/outcome.ts';
 import { answered, events, type Scope, type State } from '../values/scope.ts';
 import { NULL, truth, type Value } from '../values/value.ts';
-import { marked } from './exits-after-error.ts';
 import type { Interpreter, Path } from './interpreter.ts';
 import type { Attempt, Invocation } from './invocation.ts';
+import { stopped } from './stops.ts';
 
 const mayBeRefused = (all: readonly Event[]): boolean =>
   all.some((event) => event.what === 'enter' || (event.what === 'acquire' && event.got !== 'yes'));
@@ -33,10 +33,9 @@ export function exitCall(invocation: Invocation): Attempt {
   if (exit === undefined) return undefined;
   if (interpreter.passesEarlyExits && !mayBeRefused(events(state))) return undefined;
   const { line } = call;
-  const stopped = marked(interpreter, 'stop', line, state, scope);
   const halted = state.halted || exit === 'halts';
   const value: Value = { is: 'exit', line, fails: reportsFailure(invocation) };
-  return [{ how: 'throw', value, state: { ...stopped, halted } }];
+  return [{ how: 'throw', value, state: { ...stopped(interpreter, line, state, scope), halted } }];
 }
 
 const ALWAYS_FAILS = /^(abort|panic|fatal|failfast)/i;

@@ -7,6 +7,8 @@ import { mergePaths, type Outcome } from '../values/outcome.ts';
 import type { Scope, State } from '../values/scope.ts';
 import { type Arg, NULL, unknown, type Value } from '../values/value.ts';
 import type { Interpreter } from './interpreter.ts';
+import { on } from './invocation.ts';
+import { mayStop } from './stops.ts';
 
 const MAX_DEPTH = 9;
 
@@ -49,7 +51,7 @@ export function invoke(
       },
     ];
   if (caller.depth > MAX_DEPTH || fn.body.is === 'nothing')
-    return [{ how: 'on', value: unknown(fn.name), state }];
+    return on(unknown(fn.name), mayStop(interpreter, { name: fn.name, args }, line, state, caller));
   interpreter.called(fn);
   const block = args.find(({ value }) => value.is === 'function')?.value;
   // A named function that is used as a value comes with a scope of its own, which captures nothing.

@@ -4,7 +4,7 @@ import type { Code, Fn } from '../../syntax/code.ts';
 import { call } from '../../syntax/common.ts';
 import { parse } from '../../syntax/parse.ts';
 import { words } from '../../vocabulary.ts';
-import { scriptOf } from '../redis/script.ts';
+import { asLua, parametersOf, scriptOf } from '../redis/script.ts';
 import type { Names } from './names.ts';
 
 /** The words that tell the scripts of one lock apart. The others tell it from other locks. */
@@ -33,7 +33,7 @@ export function scriptEntry(
   const { file, name, holder } = script;
   const source = sourceOf(script, names);
   if (source === undefined || !/\breturn\b/.test(source)) return undefined;
-  const { unit, unparsed } = parse(file, 'lua', source.replace(/@(\w+)/g, 'ARGV.$1'));
+  const { unit, unparsed } = parse(file, 'lua', asLua(source));
   // It may be a part of a script, which lacks the expiry.
   if (unparsed.length > 0) return undefined;
   const symbol = (text: string): Code => ({ is: 'name', name: text, line });
@@ -47,10 +47,15 @@ export function scriptEntry(
       line,
     };
   };
+  const text = (value: string): Code => ({ is: 'constant', value, line });
+  const argument = (written: string, name = written): Code =>
+    isTime(source, written) ? call(undefined, 'now', [], line) : symbol(name);
+  const entries = parametersOf(source).map((one) => [text(one), argument(`@${one}`, one)] as const);
   const operands: Code[] = [
-    { is: 'constant', value: source, line },
+    text(source),
     list('KEYS', (n) => symbol(`${subject} KEYS[${n}]`)),
-    list('ARGV', (n) => (isTime(source, n) ? call(undefined, 'now', [], line) : symbol(`ARGV[${n}]`))),
+    list('ARGV', (n) => argument(`ARGV[${n}]`)),
+    ...(entries.length > 0 ? [{ is: 'object', entries, line } as const] : []),
   ];
   return {
     name,
@@ -85,9 +90,14 @@ function sourceOf({ literals, embedded }: NamedScript, names: Names): string | u
     : scriptOf(names.constant(embedded.code, embedded.unit))?.source;
 }
 
+const NOW = '(now\\w*|current_?time\\w*)';
+
 /** The script calls this argument `now`, or removes the scores up to it, so it is the caller's time. */
-function isTime(source: string, n: number): boolean {
-  const argument = `(tonumber\\(\\s*)?ARGV\\[${n}\\]`;
-  const forms = [`\\b(now\\w*|current_?time\\w*)\\s*=\\s*`, `zremrangebyscore['"]\\s*,[^,]+,[^,]+,\\s*`];
-  return forms.some((form) => new RegExp(form + argument, 'i').test(source));
+function isTime(source: string, written: string): boolean {
+  const argument = `(tonumber\\(\\s*)?${RegExp.escape(written)}(?!\\w)`;
+  const forms = [`\\b${NOW}\\s*=\\s*`, `zremrangebyscore['"]\\s*,[^,]+,[^,]+,\\s*`];
+  return (
+    new RegExp(`^@${NOW}$`, 'i').test(written) ||
+    forms.some((form) => new RegExp(form + argument, 'i').test(source))
+  );
 }

@@ -1,51 +1,97 @@
-/** The time to live that a command sets, so that a suggested fix can keep it. */
+/** The time to live that a command sets, so that a suggested fix can keep it. It never guesses a unit. */
 
-import type { Language } from '../../syntax/code.ts';
+import { isJavaScript, type Language } from '../../syntax/code.ts';
 import type { Expiry } from '../values/event.ts';
+import { sourceOf } from '../values/source.ts';
 import { type Arg, identity, plain, type Value } from '../values/value.ts';
 import type { Command } from './command.ts';
 
-const SECONDS = /^(ex|expires_in|timeout|ttl|time|seconds)$/i;
-const HAS_DURATIONS = /^(go|java|kotlin|csharp)$/;
-const UNIT_FLAG = /^(?:TimeUnit\.)?(ex|px|Seconds|Milliseconds)$|^(EX|PX)$/;
+type Unit = Expiry['unit'];
 
-export function expiryOf({ verb, rest, spelling = '' }: Command, language: Language): Expiry | undefined {
-  if (!/^(set|setnx|p?setex|expire|locktake)$/.test(verb) || /expire_?at/i.test(spelling)) return undefined;
-  const options = flattened(rest.slice(/setex|expire/.test(verb) ? 0 : 1));
-  for (const [i, { name = '', value }] of options.entries()) {
-    const flag = UNIT_FLAG.exec(written(value))?.[0];
-    // The amount follows the flag, except in Jedis 2, which puts "NX" between them.
-    const amount = flag ? options.slice(i + 1).find(isAmount)?.value : value;
-    const option = flag ?? name;
-    if (amount && /^px$|milli/i.test(option)) return { amount: written(amount), unit: 'ms' };
-    if (amount && (flag || SECONDS.test(option))) return inSeconds(amount);
-  }
-  const at = options.findIndex(isAmount);
-  const [amount, unit] = options.slice(at).map(({ value }) => value);
-  if (at < 0 || amount === undefined) return undefined;
-  const javaUnit = /\b(MILLIS|SECONDS|MINUTES|HOURS|DAYS)/.exec(unit ? written(unit) : '')?.[0];
-  if (javaUnit)
-    return {
-      amount: `Duration.of${javaUnit[0]}${javaUnit.slice(1).toLowerCase()}(${written(amount)})`,
-      unit: 'duration',
-    };
-  if (/^p(expire|setex)/i.test(spelling)) return { amount: written(amount), unit: 'ms' };
-  // Jedis and redigo count in seconds, as the commands do.
-  const isDuration =
-    HAS_DURATIONS.test(language) &&
-    !/^\d+$/.test(written(amount)) &&
-    (/Duration|TimeSpan|time\./.test(written(amount)) || !/^(expire|setex|EXPIRE|SETEX)$/.test(spelling));
-  return isDuration ? { amount: written(amount), unit: 'duration' } : inSeconds(amount);
+const HAS_DURATIONS = /^(go|java|kotlin|csharp)$/;
+/** An option's name, or a flag such as 'PX'. */
+const MILLISECONDS = /^(px|pexpire|(TimeUnit\.)?Milliseconds)$/i;
+const SECONDS = /^(ex|expire|expires_in|(TimeUnit\.)?Seconds)$/i;
+const POINT_IN_TIME = /^(TimeUnit\.Unix\w+|[ep]xat)$|expire_?at/i;
+const JAVA_UNIT = /(?:^|\.)(MILLIS|SECONDS|MINUTES|HOURS|DAYS)/;
+
+export function expiryOf(command: Command, language: Language): Expiry | undefined {
+  const { verb, rest, spelling = '' } = command;
+  if (!/^(set|setnx|p?setex|expire|locktake)$/.test(verb) || POINT_IN_TIME.test(spelling)) return undefined;
+  // SETEX has its value after the expiry.
+  const options = flattened(/setex/.test(verb) ? rest.slice(0, 1) : rest.slice(verb === 'expire' ? 0 : 1));
+  const amounts = options.filter(isAmount);
+  const isSet = ({ value }: Arg): boolean => value.is !== 'constant' || Boolean(value.value);
+  const labels = options.filter(isSet).flatMap(({ name = '', value }) => [name, written(value)]);
+  if (labels.some((label) => POINT_IN_TIME.test(label))) return undefined;
+
+  const named = amounts.find(({ name = '' }) => unitNamed(name));
+  const [first, second] = named ? [named] : amounts;
+  const amount = first && written(first.value);
+  if (first === undefined || !amount) return undefined;
+  if (isDuration(amount)) return { amount, unit: 'duration' };
+  if (second && /java|kotlin/.test(language)) return withJavaUnit(amount, written(second.value));
+  const flag = options.map(({ value }) => flagOf(value)).find(Boolean);
+  const unit =
+    unitNamed(first.name ?? '') ?? flag ?? (second ? undefined : impliedUnit(first, command, language));
+  return unit && { amount, unit };
 }
 
-const inSeconds = (amount: Value): Expiry => ({ amount: written(amount), unit: 's' });
+const unitNamed = (name: string): Unit | undefined =>
+  MILLISECONDS.test(name) ? 'ms' : SECONDS.test(name) ? 's' : undefined;
 
-const CONDITION_OR_CALLBACK = /\b(nx|When\.\w+|cb|callback|done)$/i;
+/** A variable that is called `seconds` is an amount, and no flag. */
+function flagOf(value: Value): Unit | undefined {
+  const text = value.is === 'constant' ? String(value.value) : written(value);
+  return value.is === 'constant' || /^(TimeUnit\.[A-Z][a-z]+|[EP]X)$/.test(text)
+    ? unitNamed(text)
+    : undefined;
+}
+
+/** `5, TimeUnit.MINUTES` */
+function withJavaUnit(amount: string, unit: string): Expiry | undefined {
+  const [, name] = JAVA_UNIT.exec(unit) ?? [];
+  return name
+    ? { amount: `Duration.of${name[0]}${name.slice(1).toLowerCase()}(${amount})`, unit: 'duration' }
+    : undefined;
+}
+
+/** The unit of an amount that does not state one. */
+function impliedUnit(
+  amount: Arg,
+  { verb, spelling = '', rest }: Command,
+  language: Language,
+): Unit | undefined {
+  const isNumber = amount.value.is === 'constant' && amount.value.source === undefined;
+  // go-redis takes a duration also for PEXPIRE.
+  if (/^p(expire|setex)/i.test(spelling) && !(language === 'go' && spelling === 'PExpire')) return 'ms';
+  // Jedis and redigo count in seconds, as the commands do.
+  if (/^(expire|setex|EXPIRE|SETEX)$/.test(spelling)) return 's';
+  if (HAS_DURATIONS.test(language)) {
+    const takesDuration = !/java|kotlin/.test(language) || /^(setIfAbsent|expire)/.test(spelling);
+    return takesDuration && !isNumber ? 'duration' : undefined;
+  }
+  if (verb === 'setex' || verb === 'expire') return 's';
+  // Keyv and cache-manager count in milliseconds, and other caches in seconds. SETNX has no expiry but in a wrapper.
+  if (isJavaScript(language) || /^set_?nx$/i.test(spelling)) return undefined;
+  // redis-py has `set(name, value, ex, px)`.
+  return amount.name !== undefined || rest[1]?.value === amount.value ? 's' : undefined;
+}
+
+const MAKES_DURATION = /\b(Duration\.of|TimeSpan\b|time\.[A-Z]|timedelta\()/;
+const MAKES_NUMBER = /(Millis|[sS]econds|Milliseconds)(\(\))?(?![\w(=])|\//;
+
+const isDuration = (source: string): boolean =>
+  MAKES_DURATION.test(source) &&
+  !MAKES_NUMBER.test(source.replace(/\([^()]+\)$/, '(…)')) &&
+  !/^int/.test(source);
+
+const NOT_AN_AMOUNT = /\b(nx|When\.\w+|CommandFlags\.\w+|cb|callback|done)$/i;
 
 function isAmount({ name = '', value }: Arg): boolean {
-  if (/^(nx|xx|when|unless_exist|condition\w*)$/i.test(name)) return false;
+  if (/^(nx|xx|get|when|unless_exist|exist|mode|type|condition\w*)$/i.test(name)) return false;
   if (value.is === 'constant') return typeof value.value !== 'boolean' && Number(value.value) > 0;
-  return value.is !== 'function' && !CONDITION_OR_CALLBACK.test(written(value));
+  return value.is !== 'function' && !flagOf(value) && !NOT_AN_AMOUNT.test(written(value));
 }
 
 function flattened(args: readonly Arg[]): Arg[] {
@@ -57,10 +103,17 @@ function flattened(args: readonly Arg[]): Arg[] {
   });
 }
 
+const VARIABLE = /^\w+(\.\w+)*$/;
+/** The analysis makes up these names for values. */
+const INTERNAL_NAME = /^(value|result|item|itself|promise|script|options)\b/;
+
+/** Source code that has this value, or '' if none is known. */
 function written(value: Value): string {
-  if (value.is === 'constant' && value.duration) return value.duration;
-  if (value.is === 'text') return value.parts.map(written).join(' + ');
-  if (value.is !== 'made') return identity(value).replace(/[{}]/g, '');
-  const args = value.args.map(({ name, value }) => `${name ? `${name}=` : ''}${written(value)}`);
-  return `${value.name}(${args.join(', ')})`;
+  const source = sourceOf(value);
+  if (source !== undefined) return source;
+  if (value.is === 'constant') return identity(value);
+  if (value.is === 'text' && value.parts.length === 1 && value.parts[0]) return written(value.parts[0]);
+  return value.is === 'unknown' && VARIABLE.test(value.name) && !INTERNAL_NAME.test(value.name)
+    ? value.name
+    : '';
 }

@@ -1,5 +1,6 @@
 /** Finds embedded Lua scripts and binds KEYS and ARGV by each client's convention. */
 import { LUA } from '../../syntax/verbs.ts';
+import { entry } from '../values/operators.ts';
 import { type Arg, identity, NULL, plain, type Value } from '../values/value.ts';
 
 export interface Script {
@@ -34,11 +35,40 @@ export function scriptOf(given: Value): Script | undefined {
 export interface ScriptArguments {
   readonly keys: readonly Value[];
   readonly args: readonly Value[];
+  /** The object whose members a script uses as `@name`. */
+  readonly named?: Value | undefined;
+}
+
+/** StackExchange.Redis lets a script write a key or an argument as `@name`. */
+const NAMED_PARAMETER = /(?<![\w@])@(\w+)/g;
+export const NAMED = 'NAMED';
+
+/** The script as valid Lua, in which the named parameters are the fields of the table `NAMED`. */
+export const asLua = (source: string): string => source.replace(NAMED_PARAMETER, `${NAMED}.$1`);
+
+export const parametersOf = (source: string): string[] => [
+  ...new Set(Array.from(source.matchAll(NAMED_PARAMETER), ([, name = '']) => name)),
+];
+
+/** The anonymous object, or the initialiser of a class, that has one of the script's named parameters. */
+function namedArguments(given: readonly Arg[], names: readonly string[]): Value | undefined {
+  return given
+    .map(({ value }) =>
+      value.is === 'made' || value.is === 'instance' ? (value.args.at(-1)?.value ?? value) : value,
+    )
+    .find((value) => names.some((name) => entry(value, name)));
 }
 
 const CLIENT_OR_REPLY_TYPE = /(conn|client|redis|rdb|ctx|context)\W*$|(Return|Output)Type/i;
 
 export function scriptArguments(given: readonly Arg[], script: Script): ScriptArguments {
+  const parameters = parametersOf(script.source);
+  const object = namedArguments(given, parameters);
+  if (object !== undefined) {
+    // Only their types say which are keys. A failed request is attributed to the first that a command gets.
+    const [, key = ''] = /call\([^,]+,\s*@(\w+)/.exec(script.source) ?? [];
+    return { keys: [entry(object, key) ?? NULL], args: [], named: object };
+  }
   const items = (value: Value | undefined): readonly Value[] =>
     value === undefined
       ? []

@@ -21,7 +21,7 @@ import {
 const RANDOM =
   /uuid|guid|ulid|ksuid|nanoid|cuid|random|uniqid|objectid|securerandom|token_(hex|urlsafe|bytes)|getrandbits|\brand(int)?\b|mt_rand|nextint|nextlong|nextbytes|\bxid\b/i;
 const TIME =
-  /^(Date\.now|time\.time|time\.time_ns|time|microtime|hrtime|now|Now|utcnow|currentTimeMillis|nanoTime|getTimeInMillis|UtcNow|DateTime\.(Utc)?Now|DateTimeOffset\.(Utc)?Now|clock_gettime|timestamp|Time\.current|current_timestamp)$/;
+  /^(Date\.now|time\.time|time\.time_ns|time|microtime|hrtime|now|Now|utcnow|currentTimeMillis|nanoTime|getTimeInMillis|(Get)?UtcNow|GetLocalNow|DateTime\.(Utc)?Now|DateTimeOffset\.(Utc)?Now|clock_gettime|timestamp|Time\.current|current_timestamp)$/;
 const CONVERSIONS = new Set(
   `tostring string str valueof parseint parsefloat number int integer long float double parselong parse decode encode trim strip chomp to_s to_i to_f
    to_str itoa atoi formatint parsefloat64 sprint bytes getbytes gettime getepochsecond toepochmilli epochmilli tomillis unix unixnano unixmilli
@@ -70,6 +70,9 @@ export function builtinResult(name: string, of: Value | undefined, args: readonl
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);
   if (/^Promise\.(race|any)$/.test(whole) && values[0]?.is === 'list') return winnerOf(values[0].items);
+  // KEYS and ARGV have a null in front, since Lua counts from 1.
+  if (name === 'unpack' && values.length === 1 && values[0]?.is === 'list' && values[0].items[0] === NULL)
+    return { is: 'list', items: values[0].items.slice(1) };
   if (name === 'negate') return unknown(`-${identity(values[0] ?? NULL)}`);
   if (/^(Date|moment|dayjs)$/.test(name)) return values[0] ?? { is: 'clock' };
   const collection = newCollection(name, of, args);
@@ -118,10 +121,8 @@ function timeOf(name: string, of: Value | undefined, values: readonly Value[]): 
   if (TIME.test(name) || TIME.test(whole))
     if (values.length === 0 || /time|now/i.test(name)) return clockUnless(of);
   if (whole === 'time.Duration' && values[0]?.is === 'constant') return values[0];
-  if (DURATION_FACTORY.test(name)) {
-    const duration = `${whole}(${identity(values[0] ?? NULL)})`;
-    return values[0]?.is === 'constant' ? { ...values[0], duration } : unknown(duration);
-  }
+  if (DURATION_FACTORY.test(name))
+    return values[0]?.is === 'constant' ? values[0] : unknown(`${whole}(${identity(values[0] ?? NULL)})`);
   return undefined;
 }
 
@@ -147,7 +148,7 @@ function derived(name: string, of: Value | undefined, values: readonly Value[]):
 
 const clockUnless = (of: Value | undefined): Value => (of?.is === 'server clock' ? of : { is: 'clock' });
 
-const CLASS_OR_STANDARD_MODULE = /(^|\.)[A-Z]\w*$|^(strconv|strings|json|math|fmt|redis)$/;
+const CLASS_OR_STANDARD_MODULE = /(^|\.)[A-Z]\w*$|^(strconv|strings|c?json|math|fmt|redis)$/;
 
 /** What a conversion applies to, the receiver or the first argument: `String.valueOf(x)`, `x.toString()`. */
 function operandOf(of: Value | undefined, values: readonly Value[]): Value | undefined {

@@ -31,7 +31,7 @@ export function memberOf(of: Value, name: string): Value {
   const length = lengthOf(name, of);
   if (length !== undefined) return length;
   const whole = of.is === 'unknown' ? `${of.name}.${name}` : name;
-  if (/^(DateTime|DateTimeOffset)\.(Utc)?Now$/.test(whole)) return { is: 'clock' };
+  if (/^(DateTime|DateTimeOffset)\.Now$|\.UtcNow$/.test(whole)) return { is: 'clock' };
   if (/^Boolean\.(TRUE|FALSE)$/.test(whole)) return whole === 'Boolean.TRUE' ? TRUE : FALSE;
   if (of.is === 'unknown')
     return withOrigin(

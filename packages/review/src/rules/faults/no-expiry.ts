@@ -1,6 +1,6 @@
 /** Example: `SETNX key token`, and no `EXPIRE`. */
 
-import { caveatOn, wholeLock } from '../fixes.ts';
+import { wholeLock } from '../fixes.ts';
 import { isSlot } from '../lock.ts';
 import { type Rule, violation } from '../rule.ts';
 import { timeoutOf } from '../timeout.ts';
@@ -10,11 +10,17 @@ export const noExpiry: Rule = {
   why: 'If the holder crashes, the lock is never released and nobody can acquire it again.',
   fix: (client, ttl, library) =>
     library === 'redis-py'
-      ? `give the lock a timeout: r.lock(name, timeout=${ttl.seconds}).${caveatOn(ttl)}`
+      ? `give the lock a timeout: r.lock(name, timeout=${ttl.seconds}).${ttl.caveat}`
       : library
-        ? `give the lock an expiry: ${client.take(ttl)}.${caveatOn(ttl)}`
+        ? `give the lock an expiry: ${client.take(ttl)}.${ttl.caveat}`
         : wholeLock(client, ttl),
   shown: { step: '1', scenario: 'the holder crashes' },
+  variants: {
+    ignored: {
+      title: 'The client ignores the expiry',
+      why: 'node-redis ignores options in this form, and sets no expiry. If the holder crashes, the key stays forever.',
+    },
+  },
   checkLock: (lock) =>
     timeoutOf(lock) === 'no' && !isSlot(lock) ? [violation('no-expiry', lock.acquire)] : [],
 };

@@ -46,12 +46,16 @@ function args(tree: Tree | undefined, reader: Reader): Argument[] {
   });
 }
 
+const isAsync = (tree: Tree, reader: Reader): boolean =>
+  tree.children.some((one) => one.type === 'modifier' && reader.text(one) === 'async');
+
 const method: Rule = (tree, reader) =>
   reader.declare({
     name: reader.text(field(tree, 'name')),
     line: tree.line,
     parameters: parameters(field(tree, 'parameters'), reader),
     body: field(tree, 'body'),
+    isAsync: isAsync(tree, reader),
     constructs: tree.type === 'constructor_declaration',
   });
 
@@ -132,7 +136,33 @@ const lambda: Rule = (tree, reader) =>
     line: tree.line,
     parameters: parameters(field(tree, 'parameters'), reader),
     body: field(tree, 'body'),
+    isAsync: isAsync(tree, reader),
   });
+
+/** `new { key = name, now, options.Limit }`, where a member without `=` is named after its value. */
+const anonymousObject: Rule = (tree, reader) => {
+  const entries = tree.children.flatMap((one, i): [Code, Code][] => {
+    if (!one.named || tree.children[i + 1]?.type === '=') return [];
+    const label = tree.children[i - 1]?.type === '=' ? tree.children[i - 2] : (field(one, 'name') ?? one);
+    return [
+      [{ is: 'constant', value: reader.text(label).replace('@', ''), line: one.line }, reader.code(one)],
+    ];
+  });
+  return { is: 'object', entries, line: tree.line };
+};
+
+/** `new Options { Limit = 5 }` sets members, and `new List<int> { 1, 2 }` adds items. */
+const initializer: Rule = (tree, reader) => {
+  const items = named(tree).map((one) => reader.code(one));
+  const entries = items.flatMap((one): [Code, Code][] =>
+    one.is === 'assign' && one.target.is === 'name'
+      ? [[{ is: 'constant', value: one.target.name, line: one.line }, one.value]]
+      : [],
+  );
+  return entries.length > 0
+    ? { is: 'object', entries, line: tree.line }
+    : { is: 'list', items, line: tree.line };
+};
 
 const blockRule = blockWithResources((statement, reader) =>
   statement.type === 'local_declaration_statement' && child(statement, 'using')
@@ -207,8 +237,9 @@ export const CSHARP: Rules = {
     const given = [...args(field(tree, 'arguments'), reader), ...(set ? [{ value: reader.code(set) }] : [])];
     return { ...call(undefined, name, given, tree.line), makes: true } as Code;
   },
+  anonymous_object_creation_expression: anonymousObject,
   implicit_object_creation_expression: list,
-  initializer_expression: list,
+  initializer_expression: initializer,
   array_creation_expression: (tree, reader) => reader.code(child(tree, 'initializer_expression')),
   implicit_array_creation_expression: (tree, reader) => reader.code(child(tree, 'initializer_expression')),
   collection_expression: list,

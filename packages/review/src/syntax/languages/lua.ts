@@ -26,6 +26,17 @@ const fn: Rule = (tree, reader) =>
     body: field(tree, 'body'),
   });
 
+/** `{ now = ARGV[1] }` has named fields, and `{ 1, count }` is a list. */
+const table: Rule = (tree, reader) => {
+  const all = named(tree);
+  if (all.length === 0 || all.some((one) => field(one, 'name') === undefined)) return list(tree, reader);
+  const entries = all.map((one): [Code, Code] => [
+    { is: 'constant', value: reader.text(field(one, 'name')), line: one.line },
+    reader.code(one),
+  ]);
+  return { is: 'object', entries, line: tree.line };
+};
+
 export const LUA: Rules = {
   ...SHARED,
   chunk: SHARED.block as Rule,
@@ -65,7 +76,7 @@ export const LUA: Rules = {
       tree.line,
     );
   },
-  table_constructor: list,
+  table_constructor: table,
   field: (tree, reader) => reader.code(field(tree, 'value')),
   function_declaration: fn,
 };

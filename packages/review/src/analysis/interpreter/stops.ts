@@ -1,7 +1,12 @@
-/** Marks where a caller that got a Redis error stops, or may stop, before it does more work. */
+/**
+ * Marks the code that may end a path although the interpreter goes on after it, such as an assertion. A call
+ * that counts as work may throw too, but needs no mark, because its event says that it was not followed.
+ */
 import type { Call, Code } from '../../syntax/code.ts';
-import { namesIn } from '../../syntax/walk.ts';
+import { namesIn, walk } from '../../syntax/walk.ts';
+import { THROWS } from '../../vocabulary.ts';
 import { isLogger } from '../values/builtins.ts';
+import type { Unfollowed } from '../values/event.ts';
 import type { Outcome } from '../values/outcome.ts';
 import { events, type Scope, type State } from '../values/scope.ts';
 import { type Arg, truth, type Value } from '../values/value.ts';
@@ -15,21 +20,41 @@ const ASSERTION = /^(assert(\.ok)?|invariant)$|(^|\.)(require|check)No[nt]Null$/
 /** `isLogging` skips these, although only a logger's are sure to return. */
 const MAY_EXIT = /^(errorf?|fatal|exit|panic|require)$/i;
 
-const THROWS = /throw|raise/i;
+const USE_OF_NULL = { name: 'null' };
 
-type Mark = 'stop' | 'may-stop';
-
-/** The mark does not end the path. `exit.ts` does that for the calls that are known to exit. */
-export function marked(
+export function mayStop(
   interpreter: Interpreter,
-  mark: Mark,
+  code: Pick<Unfollowed, 'name' | 'call' | 'args'>,
   line: number,
   state: State,
   scope: Scope,
 ): State {
+  return interpreter.note(state, scope, line, { what: 'may-stop', key: '', ...code });
+}
+
+/** After a Redis error, marks where the caller stops. The path itself is ended by `exit.ts`, or not at all. */
+export function stopped(interpreter: Interpreter, line: number, state: State, scope: Scope): State {
   return events(state).some((event) => event.what === 'acquire' && event.got === 'error')
-    ? interpreter.note(state, scope, line, { what: mark, key: '' })
+    ? interpreter.note(state, scope, line, { what: 'stop', key: '' })
     : state;
+}
+
+/** In Ruby, an unknown name that is a statement or a branch of its own is a call: `give_up unless locked`. */
+export function isBareCall(name: string, line: number, { fn, unit }: Scope): boolean {
+  if (unit.language !== 'ruby') return false;
+  let isStatement = false;
+  walk(fn.body, (code) => {
+    isStatement ||= statementsOf(code).some(
+      (one) => one?.is === 'name' && one.name === name && one.line === line,
+    );
+  });
+  return isStatement;
+}
+
+function statementsOf(code: Code): readonly (Code | undefined)[] {
+  if (code.is === 'if') return [code.then, code.else];
+  if (code.is === 'binary') return code.op === '||' || code.op === '&&' ? [code.right] : [];
+  return code.is === 'block' ? code.items : [];
 }
 
 const isNull = (value: Value | undefined): boolean => value?.is === 'constant' && value.value === null;
@@ -42,7 +67,7 @@ export function withUseOf(
   state: State,
   scope: Scope,
 ): State {
-  return state.failed && isNull(value) ? marked(interpreter, 'may-stop', line, state, scope) : state;
+  return state.failed && isNull(value) ? mayStop(interpreter, USE_OF_NULL, line, state, scope) : state;
 }
 
 /** Marks an outcome of code with `throwsIf`. */
@@ -54,9 +79,11 @@ export function asserted(
 ): Outcome {
   const { how, value, state } = outcome;
   const fails = how === 'on' && (throwsIf === 'null' ? isNull(value) : truth(value) === false);
-  return state.failed && fails
-    ? { ...outcome, state: marked(interpreter, 'stop', line, state, scope) }
-    : outcome;
+  if (!fails) return outcome;
+  const next = state.failed
+    ? stopped(interpreter, line, state, scope)
+    : mayStop(interpreter, { name: 'assert', args: [{ value }] }, line, state, scope);
+  return { ...outcome, state: next };
 }
 
 /** Evaluates a `languageCall`, and marks it if it stops the caller or may do so. */
@@ -68,16 +95,18 @@ export function markedLanguageCall(
   state: State,
   scope: Scope,
 ): Outcome[] {
+  const { name, line } = call;
   const run = (from: State): Outcome[] => languageCall({ interpreter, call, of, args, state: from, scope });
-  if (!state.failed) return run(state);
-  const mark = (what: Mark, from: State): State => marked(interpreter, what, call.line, from, scope);
-  if (isStop(call, args, scope)) return run(mark('stop', state));
-  if (isLogger(of)) return run(THROWS.test(call.name) ? mark('may-stop', state) : state);
-  if (isNull(of) || MAY_EXIT.test(call.name)) return run(mark('may-stop', state));
+  if (state.failed && isStop(call, args, scope)) return run(stopped(interpreter, line, state, scope));
+  if (!call.makes && (isLogger(of) ? THROWS : MAY_EXIT).test(name))
+    return run(mayStop(interpreter, { name, call, args }, line, state, scope));
+  if (!state.failed || isLogger(of)) return run(state);
+  const marked = (from: State): State => mayStop(interpreter, USE_OF_NULL, line, from, scope);
+  if (isNull(of)) return run(marked(state));
   // A conversion or a constructor may reject null. A call that counts as work is compared with a holder's instead.
   const getsNull = args.some(({ value }) => isNull(value));
   return run(state).map((one) =>
-    getsNull && one.state.steps === state.steps ? { ...one, state: mark('may-stop', one.state) } : one,
+    getsNull && one.state.steps === state.steps ? { ...one, state: marked(one.state) } : one,
   );
 }
 

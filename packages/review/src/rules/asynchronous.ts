@@ -1,0 +1,145 @@
+/** Whether a call goes on after it has returned: it gives a promise, a coroutine or a task. */
+import { isLogging } from '../analysis/values/builtins.ts';
+import { COLLECTION } from '../analysis/values/collection.ts';
+import { unknown } from '../analysis/values/value.ts';
+import { type Call, type Code, type Fn, isJavaScript } from '../syntax/code.ts';
+import { localsIn } from '../syntax/walk.ts';
+import { ACQUIRE, LOCK, SENDS_MESSAGE, words } from '../vocabulary.ts';
+import { CALLBACK, CHAINS, isAwaited, nestings, useOf } from './unawaited.ts';
+
+/** `perhaps`: the call was not followed, and nothing speaks for or against it. */
+export type Likelihood = 'yes' | 'probably' | 'perhaps' | 'no';
+
+/** Where a call stands. */
+export interface Context {
+  readonly fn: Fn;
+  /** The code around the call awaits something. If not, the call is likely to be the work itself. */
+  readonly awaitsOther: boolean;
+}
+
+/** These match the receiver and the name, joined by dots. */
+const STARTS_TASK =
+  /^(Promise\.(all|allSettled|race|any)|Task\.(Run|When\w+|Factory\.StartNew)|(asyncio\.|loop\.)?(create_task|ensure_future|run_in_executor))$/;
+const ASYNCHRONOUS_TYPE = /Promise|Awaitable|Coroutine|Task/;
+
+export function isAsynchronous(call: Call, context: Context): Likelihood {
+  const { fn } = context;
+  const { language } = fn.unit;
+  const parameter = call.of ? undefined : fn.parameters.find(({ name }) => name === call.name);
+  if (passesOutcome(call, context)) return 'no';
+  if (call.callee) return call.callee === 'async' ? 'yes' : 'no';
+  if (ASYNCHRONOUS_TYPE.test(parameter?.type ?? '') || STARTS_TASK.test(pathOf(call).join('.'))) return 'yes';
+  if (language === 'csharp') return call.name.endsWith('Async') ? 'yes' : 'no';
+  if (!isJavaScript(language)) return !isSynchronous(call, fn) && isLikeAwaited(call, fn) ? 'probably' : 'no';
+  return inJavaScript(call, context, parameter !== undefined);
+}
+
+function inJavaScript(call: Call, { fn, awaitsOther }: Context, isParameter: boolean): Likelihood {
+  if (call.makes) return call.name === 'Promise' ? 'probably' : 'no';
+  if (CHAINS.test(call.name)) return 'yes';
+  if (isSynchronous(call, fn)) return 'no';
+  if (isLikeAwaited(call, fn) || runsAsynchronousCallback(call, fn)) return 'probably';
+  if (ARRAY_OR_STRING_METHOD.test(call.name)) return 'no';
+  // Code that locks across processes nearly always waits for something. If it awaits nothing else, this is it.
+  return !awaitsOther || (isParameter && !AMBIGUOUS_CALLBACK.test(call.name)) ? 'probably' : 'perhaps';
+}
+
+/** `db.orders.where(…).update(…)` as `db`, `orders`, `where` and `update`. */
+export function pathOf(code: Code | undefined): string[] {
+  if (code?.is === 'call' || code?.is === 'member') return [...pathOf(code.of), code.name];
+  if (code?.is === 'index') return pathOf(code.of);
+  return code === undefined ? [] : [code.is === 'name' ? code.name : code.is === 'self' ? 'self' : ''];
+}
+
+/** Koa's `next()` and the `callback` of `withLock(key, callback)` are the work, and others only report its end. */
+const AMBIGUOUS_CALLBACK = /^(cb|next)$|callback$/i;
+const ERROR = /^(e|ex)$|err(or)?$|exception$/i;
+
+/** `next(error)`, `callback(null, result)`, `done()`, or `onSuccess(result)` after the work. */
+function passesOutcome({ of, name, args: [first] }: Call, { awaitsOther }: Context): boolean {
+  if (of !== undefined || !(CALLBACK.test(name) || name === 'reject')) return false;
+  if (/^(done|resolve|reject)$/.test(name)) return true;
+  if (/^on[A-Z]/.test(name)) return awaitsOther && ![LOCK, ACQUIRE].some((one) => one.test(words(name)));
+  const value = first?.value;
+  if (value === undefined || !AMBIGUOUS_CALLBACK.test(name)) return false;
+  const isError = 'name' in value && ERROR.test(value.name);
+  return name === 'next' || isError || (value.is === 'constant' && value.value === null);
+}
+
+const BUILT_IN =
+  /^(JSON|Math|Object|Array|String|Number|BigInt|Boolean|Date|Promise|Buffer|structuredClone|assert|setInterval|clear(Interval|Timeout))$/;
+const CONVERTS_OR_LISTENS =
+  /^((to|is|has|format|parse|serialize)([A-Z_]\w*)?|on|once|off|emit|(add|remove)\w*Listener|unref|\w+Sync)$/;
+/** Without those that are also common names for a query, such as `find`. */
+const ARRAY_OR_STRING_METHOD =
+  /^(map|flatMap|forEach|filter|reduce|some|every|includes|slice|splice|concat|join|split|sort|reverse|at|trim|shift|unshift|pop)$/;
+const RESPONSE = /^(res|resp|reply|response|\w*Response)$/;
+/** The context of a request also leads to the application's services. */
+const REQUEST_CONTEXT = /^(c|ctx|context|h)$/;
+
+/** A function of the language, a conversion, a log entry, a response, or a change of a collection in memory. */
+function isSynchronous(call: Call, fn: Fn): boolean {
+  const path = pathOf(call);
+  const [root = '', second = ''] = path;
+  // A queue also has a `push`, and a table a `count`.
+  const logs =
+    isLogging(call.name, call.of && unknown(path.slice(0, -1).join('.'))) && !isLikeAwaited(call, fn);
+  return (
+    logs ||
+    BUILT_IN.test(root) ||
+    CONVERTS_OR_LISTENS.test(call.name) ||
+    RESPONSE.test(root) ||
+    (REQUEST_CONTEXT.test(root) && SENDS_MESSAGE.test(words(second))) ||
+    isCollection(call.of, fn)
+  );
+}
+
+function isCollection(receiver: Code | undefined, { body, owner, unit }: Fn): boolean {
+  const initial =
+    receiver?.is === 'name'
+      ? (localsIn(body).get(receiver.name) ?? unit.constants.get(receiver.name))
+      : receiver?.is === 'member' && receiver.of.is === 'self' && owner?.fields.get(receiver.name);
+  return !!initial && initial.is === 'call' && initial.makes === true && COLLECTION.test(initial.name);
+}
+
+/**
+ * The function awaits the same call elsewhere, or another one on the same service. A local variable is rather a
+ * result, such as a record, whose methods are of both kinds.
+ */
+function isLikeAwaited(call: Call, { body }: Fn): boolean {
+  const subjectOf = (code: Code): string => {
+    const path = pathOf(code);
+    return path.slice(0, path[0] === 'self' ? 2 : 1).join('.');
+  };
+  const isLocal = localsIn(body).has(subjectOf(call));
+  const nameOf = isLocal ? (code: Code): string => pathOf(code).join('.') : subjectOf;
+  const isLike = (code: Code): boolean =>
+    code.is === 'call' && isAwaited(code) && nameOf(code) === nameOf(call);
+  return /^\w/.test(nameOf(call)) && nestings(body, isLike).length > 0;
+}
+
+/** It is given a function that is `async` or returns a promise, as in `items.forEach(async (item) => …)`. */
+export function runsAsynchronousCallback({ of, args }: Call, fn: Fn): boolean {
+  const operands = [...(of?.is === 'function' ? [of] : []), ...args.map(({ value }) => value)];
+  return operands.some((code) => {
+    if (code.is === 'name')
+      return (
+        [...fn.unit.functions, ...fn.unit.nested].some(
+          (one) => one.isAsync && !one.owner && one.name === code.name,
+        ) && !isVariable(code.name, fn)
+      );
+    if (code.is !== 'function') return false;
+    const returnsPromise = nestings(code.fn.body, ({ is }) => is === 'call').some(
+      (nesting) =>
+        useOf(nesting, code.fn) === 'returned' &&
+        /yes|probably/.test(isAsynchronous(nesting[0] as Call, { fn, awaitsOther: true })),
+    );
+    return code.fn.isAsync === true || returnsPromise;
+  });
+}
+
+/** It hides a function of the same name. */
+function isVariable(name: string, { parameters, body }: Fn): boolean {
+  const value = localsIn(body).get(name);
+  return parameters.some((one) => one.name === name) || (value !== undefined && value.is !== 'function');
+}
