@@ -69,7 +69,7 @@ function passesOutcome({ of, name, args: [first] }: Call, { awaitsOther }: Conte
 const BUILT_IN =
   /^(JSON|Math|Object|Array|String|Number|BigInt|Boolean|Date|Promise|Buffer|structuredClone|assert|setInterval|clear(Interval|Timeout))$/;
 const CONVERTS_OR_LISTENS =
-  /^((to|is|has|format|parse|serialize)([A-Z_]\w*)?|on|once|off|emit|(add|remove)\w*Listener|unref|\w+Sync)$/;
+  /^((to|is|has|log|format|parse|serialize)([A-Z_]\w*)?|on|once|off|emit|(add|remove)\w*Listener|unref|\w+Sync)$/;
 /** Without those that are also common names for a query, such as `find`. */
 const ARRAY_OR_STRING_METHOD =
   /^(map|flatMap|forEach|filter|reduce|some|every|includes|slice|splice|concat|join|split|sort|reverse|at|trim|shift|unshift|pop)$/;

@@ -29,7 +29,7 @@ const CONVERSIONS = new Set(
    parseint64 convert abs max min result val int64 uint64 bool text get join block wait getawaiter getresult configureawait value getvalue first
    unwrap orelse ofnullable of freeze dup clone add plus plusseconds plusmillis addseconds addmilliseconds sub minus truncate
    json loads dumps json_decode json_encode stringify unserialize serialize split explode substring slice tolower toupper lower upper strtolower
-   strtoupper trimindent trimmargin strip_heredoc squish toarray tolist collect getordefault bind float64 ipairs pairs resolve boolean booleanvalue intvalue longvalue toint tolong dedent just fromresult all unpack`.split(
+   strtoupper trimindent trimmargin strip_heredoc squish toarray tolist collect getordefault bind float64 ipairs pairs resolve boolean booleanvalue intvalue longvalue toint tolong dedent rediskey redisvalue just fromresult all unpack`.split(
     /\s+/,
   ),
 );
@@ -37,7 +37,7 @@ const CONVERSIONS = new Set(
 const LOGGING =
   /^(log|logger|console|print|println|printf|puts|echo|warn|warning|info|debug|error|trace|fatal|notice|sleep|exit|len|count|isinstance|append|push|super|require|include|panic|errorf|printstacktrace|error_log|capture_?exception)$/i;
 const LOGGER =
-  /(^|\.|\{|\()(_?log(ger)?|console|logging|slog|fmt|out|err|metrics?|stats|statsd|rails\.logger)\b/i;
+  /(^|\.|\{|\()(_?log(ger|rus)?|console|logging|slog|fmt|out|err|metrics?|stats|statsd|rails\.logger)\b/i;
 
 export const isLogger = (of: Value | undefined): boolean => of !== undefined && LOGGER.test(identity(of));
 
