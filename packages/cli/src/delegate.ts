@@ -1,11 +1,8 @@
 /** Delegates `bench`, `lab` and `review` to their own programs. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { EXIT } from './format/exit.ts';
 import { unavailable } from './format/failure.ts';
-import { signalNumber } from './run/command.ts';
 
 type Subcommand = 'bench' | 'lab' | 'review';
 
@@ -18,16 +15,12 @@ const ADVICE: Readonly<Record<Exclude<Subcommand, 'review'>, string>> = {
   lab: `${IN_A_CLONE} lab -- list`,
 };
 
-/** Runs the program with inherited stdio, and resolves with its exit code. */
+/** Runs the program in this process, and resolves with its exit code. */
 export async function delegate(subcommand: Subcommand, args: readonly string[]): Promise<number> {
-  const child = spawn(process.execPath, [resolveProgram(subcommand), ...args], { stdio: 'inherit' });
-  // Ctrl-C on a terminal reaches the child directly. Forwarding it would be a second one, which means "quit
-  // now" for many programs.
-  const forward = (signal: NodeJS.Signals) =>
-    void ((signal === 'SIGINT' && process.stdin.isTTY) || child.kill(signal));
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, forward);
-  const [code, signal] = await once(child, 'exit');
-  return typeof code === 'number' ? code : EXIT.signal + signalNumber(String(signal));
+  const program = resolveProgram(subcommand);
+  process.argv = [process.execPath, program, ...args];
+  await import(pathToFileURL(program).href);
+  return Number(process.exitCode ?? EXIT.ok);
 }
 
 /** An installed `@holdfast/review` comes before the bundled one, since the project has chosen its version. */

@@ -237,3 +237,12 @@ test('bench and lab delegate to their packages', { tags: ['extended'] }, async (
   expect(lab.stdout).toContain('holdfast-lab run');
   expect((await run(server.url, ['bench', '--help'])).code).toBe(0);
 });
+
+test('a delegated program sets the exit code', { tags: ['extended'] }, async () => {
+  const file = join(temporaryFolder(), 'lock.py');
+  writeFileSync(file, 'def acquire_lock(redis, me): return redis.setnx("lock:a", me)\n');
+  expect((await run(server.url, ['review', file])).code).toBe(0);
+  expect((await run(server.url, ['review', file, '--exit-code'])).code).toBe(1);
+  expect((await run(server.url, ['review', `${file}.missing`])).code).toBe(64);
+  expect((await run(server.url, ['bench', '--only', 'nothing'])).code).toBe(2);
+});
