@@ -74,7 +74,7 @@ export async function scan(
       reviewSources(group, usesDjango, () => progress?.('analysing', analysed++, sources.length)),
     )
     .map((verdict) => unlessDisowned(verdict, byPath));
-  const calledElsewhere = await namesMentioned(
+  const calledElsewhere = namesMentioned(
     reviewed.flatMap(({ untakenIn = [] }) => untakenIn),
     [
       ...files.filter(({ path, context }) => context === undefined && !byPath.has(path)),
@@ -101,7 +101,7 @@ export async function scan(
     else (source.context && !includeTests ? inTests : findings).push(shown);
     if (silence?.reason === '') missingReasons.push(`${found.file}:${found.line}`);
   }
-  const comments = await commentsOnUnread(unreadLines);
+  const comments = commentsOnUnread(unreadLines);
   const inventory = verdicts.map((verdict): InventoryEntry => {
     const source = byPath.get(verdict.file) as Source;
     const entry = entryOf(verdict, source);

@@ -4,13 +4,17 @@ const END_OF_CAMEL_CASE_WORD = /([a-z])(?=[A-Z])|([A-Z])(?=[A-Z][a-z])/g;
 
 /** `tryAcquireLock`, `LOCK_KEY` and `lock:order` as lower-case words, separated by spaces. */
 export function words(...names: readonly (string | undefined)[]): string {
-  return names
-    .join(' ')
+  return known.getOrInsertComputed(names.join(' '), split);
+}
+
+const known = new Map<string, string>();
+
+const split = (text: string): string =>
+  text
     .replace(END_OF_CAMEL_CASE_WORD, '$& ')
     .replace(/[^A-Za-z]+/g, ' ')
     .toLowerCase()
     .trim();
-}
 
 export const LOCK =
   /(?<!\bb|\bunb|\bc|wallc|dead)lock(?!out|file|ed (until|at|user|account))|mutex|\bleases?\b|\bleader(ship)?\b|\belect(ion)?\b|\bexclusive/;

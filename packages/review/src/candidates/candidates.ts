@@ -86,9 +86,9 @@ function readBody({ unit, seen }: Search, body: Code, name: string): { nodes: Co
     if (code.is === 'function' && code.fn.name !== '') return;
     nodes.push(code);
     const literals = literalsOf(code);
-    if (!LUA.test(literals.join(''))) {
-      for (const part of parts(code))
-        visit(part, code.is === 'assign' ? namesIn(code.target).join(' ') : label);
+    if (literals.length === 0 || !LUA.test(literals.join(''))) {
+      const inner = code.is === 'assign' ? namesIn(code.target).join(' ') : label;
+      for (const part of parts(code)) visit(part, inner);
       return;
     }
     if (seen.has(code)) return;

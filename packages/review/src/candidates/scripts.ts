@@ -42,7 +42,7 @@ function embeddedIn(unit: Unit): NamedScript[] {
   const { path: file } = unit;
   const visit = (code: Code, name: string, holder: string): void => {
     const literals = literalsOf(code);
-    if (LUA.test(literals.join(''))) {
+    if (literals.length > 0 && LUA.test(literals.join(''))) {
       if (!found.has(code))
         found.set(code, {
           file,

@@ -1,6 +1,7 @@
 /** Finds the source files to review, respecting .gitignore. */
 
-import { realpath, stat } from 'node:fs/promises';
+import { existsSync, realpathSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { basename, extname, join, normalize, relative, resolve, sep } from 'node:path';
 import { push } from '../multimap.ts';
 import type { Language } from '../syntax/code.ts';
@@ -73,7 +74,7 @@ export async function findFiles(
       else if (why !== undefined) folders.set(file, why);
       else if (isIgnored) ignored.set(resolve(file), file);
       else if (language === undefined || language === 'unsupported') unsupported.add(file);
-      else await addOnce(found, { path: file, language, context: contextOf(inside), named });
+      else addOnce(found, { path: file, language, context: contextOf(inside), named });
     }
   }
   const files = [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
@@ -142,9 +143,9 @@ const spellingsOf = (file: string, root: string): Spellings => [
 const withSlashes = (path: string): string => path.split(sep).join('/');
 
 /** `found` is keyed by real path, so a file that is reached twice keeps its first spelling with an extension. */
-async function addOnce(found: Map<string, SourceFile>, file: SourceFile): Promise<void> {
-  const real = await realpath(file.path).catch(() => undefined);
-  if (real === undefined) return;
+function addOnce(found: Map<string, SourceFile>, file: SourceFile): void {
+  if (!existsSync(file.path)) return;
+  const real = realpathSync.native(file.path);
   const first = found.get(real) ?? file;
   const isLink = extname(first.path) === '' && extname(file.path) !== '';
   found.set(real, { ...(isLink ? file : first), named: file.named || first.named });

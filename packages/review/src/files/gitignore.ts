@@ -23,16 +23,16 @@ export function isIgnored(gitignores: Gitignores, path: string, isFolder: boolea
 }
 
 /** @param outer those that apply in its parent. A repository starts without them. */
-export async function gitignoresIn(folder: string, outer: Gitignores): Promise<Gitignores> {
+export function gitignoresIn(folder: string, outer: Gitignores): Gitignores {
   const inherited = isRepository(folder) ? [] : outer.map((one) => entering(one, folder, outer));
-  const own = await readSource(join(folder, '.gitignore'));
+  const own = readSource(join(folder, '.gitignore'));
   return 'text' in own ? [{ folder, patterns: ignore(OPTIONS).add(own.text) }, ...inherited] : inherited;
 }
 
 /** Those that apply in the folder's parent. */
-export async function gitignoresAbove(folder: string): Promise<Gitignores> {
+export function gitignoresAbove(folder: string): Gitignores {
   const parent = dirname(folder);
-  return parent === folder || isRepository(folder) ? [] : gitignoresIn(parent, await gitignoresAbove(parent));
+  return parent === folder || isRepository(folder) ? [] : gitignoresIn(parent, gitignoresAbove(parent));
 }
 
 /** If an inner file takes back that the folder is ignored, the outer one must not ignore all its contents. */

@@ -3,6 +3,7 @@
 import { groupBy, push } from '../multimap.ts';
 import type { Unit } from '../syntax/code.ts';
 import { parse, prepare } from '../syntax/parse.ts';
+import { TooDeepError } from '../syntax/tree.ts';
 import { LUA } from '../syntax/verbs.ts';
 import { definesFunction } from '../syntax/walk.ts';
 import { LOCK_KEY, REDIS, words } from '../vocabulary.ts';
@@ -80,7 +81,7 @@ async function filesUsing(names: readonly string[], files: readonly SourceFile[]
   const mention = new RegExp(`\\b(${names.join('|')})\\b`);
   const found: Source[] = [];
   for (const file of files) {
-    const read = await readSource(file.path, file.named);
+    const read = readSource(file.path, file.named);
     if ('text' in read && mention.test(read.text)) found.push(await parsed(file, read.text));
   }
   return found;
@@ -111,7 +112,7 @@ export async function load(
   await prepare('lua');
   for (const [i, file] of files.entries()) {
     onFile(i);
-    const read = await readSource(file.path, file.named);
+    const read = readSource(file.path, file.named);
     if ('skipped' in read) {
       push(skipped, mayLock(read.strings ?? '') ? 'binary or UTF-16 without a BOM' : read.skipped, file.path);
       continue;
@@ -145,7 +146,7 @@ export async function load(
   const used = [...decorators].filter((name) => lockers.has(name));
   for (const source of await filesUsing(used, others)) sources.push(source);
   for (const path of unsupported) {
-    const read = await readSource(path);
+    const read = readSource(path);
     if ('text' in read && !isGenerated(path, read.text) && mayLock(read.text))
       skipSuspect('unsupported language', path, read.text);
   }
@@ -162,8 +163,7 @@ async function parsed(file: SourceFile, text: string): Promise<Source> {
     );
     return { ...file, text, unit, brokenLines };
   } catch (error) {
-    // Nested deeper than the stack allows.
-    if (error instanceof RangeError)
+    if (error instanceof TooDeepError)
       return { ...file, text, brokenLines: concernsLock(text, text) ? [firstLockLine(text)] : [] };
     throw error;
   }

@@ -3,14 +3,14 @@ import type { SourceFile } from './find.ts';
 import { readSource } from './read.ts';
 
 /** Those of the names that occur as an identifier in one of the files. */
-export async function namesMentioned(
+export function namesMentioned(
   names: readonly string[],
   files: readonly Pick<SourceFile, 'path' | 'named'>[],
-): Promise<Set<string>> {
+): Set<string> {
   const [wanted, found] = [new Set(names), new Set<string>()];
   if (wanted.size === 0) return found;
   for (const file of files) {
-    const read = await readSource(file.path, file.named);
+    const read = readSource(file.path, file.named);
     if (!('text' in read)) continue;
     // A Ruby method may end in `!` or `?`.
     for (const [marked, plain = ''] of read.text.matchAll(/([\w$]+)[!?]?/g))

@@ -32,12 +32,10 @@ export function commentsOnEntry(
   ];
 }
 
-export async function commentsOnUnread(
-  unreadLines: ReadonlyMap<string, readonly number[]>,
-): Promise<DoubtComment[]> {
+export function commentsOnUnread(unreadLines: ReadonlyMap<string, readonly number[]>): DoubtComment[] {
   const comments: DoubtComment[] = [];
   for (const [file, places] of unreadLines) {
-    const read = await readSource(file, true);
+    const read = readSource(file, true);
     const lines = 'text' in read ? read.text.split('\n') : [];
     for (const line of places) {
       const silence = silenceOf(lines, line, 'unread');

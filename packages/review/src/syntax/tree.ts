@@ -12,19 +12,30 @@ export interface Tree {
   readonly children: readonly Tree[];
 }
 
+/**
+ * All later passes are recursive. A stack overflow must not set their limit, because the size of a frame depends
+ * on whether V8 has optimised the function yet, and so a file would be read in one run and not in the next.
+ */
+const MAX_DEPTH = 800;
+
+export class TooDeepError extends Error {}
+
 export function plainTree(parsed: ParserTree): Tree {
   const cursor = parsed.walk();
-  const tree = plain(cursor);
-  cursor.delete();
-  return tree;
+  try {
+    return plain(cursor, cursor.nodeType, 0);
+  } finally {
+    cursor.delete();
+  }
 }
 
 const PUNCTUATION = new Set(['(', ')', '{', '}', '[', ']', ',', ';', '.', ':', '"', "'", '`']);
 
-function plain(cursor: TreeCursor): Tree {
+function plain(cursor: TreeCursor, type: string, depth: number): Tree {
+  if (depth > MAX_DEPTH) throw new TooDeepError();
   const children: Tree[] = [];
   const tree: Tree = {
-    type: cursor.nodeType,
+    type,
     field: cursor.currentFieldName ?? undefined,
     named: cursor.nodeIsNamed,
     start: cursor.startIndex,
@@ -37,7 +48,7 @@ function plain(cursor: TreeCursor): Tree {
       const type = cursor.nodeType;
       // PHP's `.` is an operator, and has a field.
       const dropped = (PUNCTUATION.has(type) && cursor.currentFieldName === null) || /comment/.test(type);
-      if (!dropped) children.push(plain(cursor));
+      if (!dropped) children.push(plain(cursor, type, depth + 1));
     } while (cursor.gotoNextSibling());
     cursor.gotoParent();
   }

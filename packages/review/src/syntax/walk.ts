@@ -24,11 +24,12 @@ export function definesFunction(code: Code): boolean {
   return code.is === 'function' || parts(code).some(definesFunction);
 }
 
-export function parts(code: Code): readonly Code[] {
-  return all(code).filter((part): part is Code => part !== undefined);
-}
+const NONE: readonly Code[] = [];
 
-function all(code: Code): readonly (Code | undefined)[] {
+const present = (...all: readonly (Code | undefined)[]): Code[] => all.filter((part) => part !== undefined);
+
+/** Every pass calls this for every node, so the common kinds build one array or none. */
+export function parts(code: Code): readonly Code[] {
   switch (code.is) {
     case 'member':
       return [code.of];
@@ -36,48 +37,60 @@ function all(code: Code): readonly (Code | undefined)[] {
       return [code.of, code.index];
     case 'text':
       return code.parts;
-    case 'call':
-      return [code.of, ...code.args.map(({ value }) => value)];
+    case 'call': {
+      const all = code.of ? [code.of] : [];
+      for (const { value } of code.args) all.push(value);
+      return all;
+    }
     case 'binary':
       return [code.left, code.right];
     case 'not':
     case 'return':
     case 'throw':
     case 'yield':
-      return [code.value];
+      return code.value ? [code.value] : NONE;
     case 'assign':
       return [code.target, code.value];
-    case 'object':
-      return code.entries.flat();
+    case 'object': {
+      const all: Code[] = [];
+      for (const [key, value] of code.entries) all.push(key, value);
+      return all;
+    }
     case 'list':
     case 'block':
       return code.items;
     case 'function':
       return [code.fn.body];
     case 'if':
-      return [code.test, code.then, code.else];
+      return code.else ? [code.test, code.then, code.else] : [code.test, code.then];
     case 'loop':
-      return [code.test, code.body, code.after];
+      return present(code.test, code.body, code.after);
     case 'try':
-      return [code.body, ...code.catches.map(({ body }) => body), code.otherwise, code.finally];
+      return present(code.body, ...code.catches.map(({ body }) => body), code.otherwise, code.finally);
     case 'using':
-      return [...code.resources.flatMap(({ name, value }) => [name, value]), code.body];
+      return present(...code.resources.flatMap(({ name, value }) => [name, value]), code.body);
     case 'defer':
     case 'spawn':
       return [code.call];
     default:
-      return [];
+      return NONE;
   }
 }
 
 /** The identifiers and short strings in an expression, without those in the functions that it contains. */
 export function namesIn(code: Code | undefined): string[] {
-  if (code === undefined || code.is === 'function') return [];
-  if (code.is === 'constant')
-    return typeof code.value === 'string' && code.value.length < 80 ? [code.value] : [];
-  const inner = parts(code).flatMap(namesIn);
-  if (code.is === 'call') inner.push(...code.args.flatMap(({ name }) => name ?? []));
-  return 'name' in code ? [...inner, code.name] : inner;
+  const names: string[] = [];
+  if (code !== undefined) addNames(code, names);
+  return names;
+}
+
+function addNames(code: Code, names: string[]): void {
+  if (code.is === 'function') return;
+  if (code.is === 'constant' && typeof code.value === 'string' && code.value.length < 80)
+    names.push(code.value);
+  for (const part of parts(code)) addNames(part, names);
+  if (code.is === 'call') for (const { name } of code.args) if (name !== undefined) names.push(name);
+  if ('name' in code) names.push(code.name);
 }
 
 /** The first value that the code assigns to each variable. A list includes what may be appended later. */

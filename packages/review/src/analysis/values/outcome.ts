@@ -27,8 +27,17 @@ const MAX_PATHS = 48;
 /** Merges equivalent paths. */
 export function mergePaths(outcomes: readonly Outcome[]): Outcome[] {
   if (outcomes.length < 2) return [...outcomes];
-  const uniqueBy = (name: (one: Outcome) => string) =>
-    [...new Map([...outcomes].reverse().map((one) => [name(one), one])).values()].reverse();
+  const uniqueBy = (name: (one: Outcome) => string): Outcome[] => {
+    const firsts = new Map<string, Outcome>();
+    for (const one of outcomes) {
+      // The first of equal paths is kept, in the place of the last.
+      const key = name(one);
+      const first = firsts.get(key) ?? one;
+      firsts.delete(key);
+      firsts.set(key, first);
+    }
+    return [...firsts.values()];
+  };
   const value = ({ value: said }: Outcome) =>
     said.is === 'constant' || said.is === 'reply' ? JSON.stringify(said) : shapeOf(said);
   const exact = uniqueBy((one) => `${one.how} ${value(one)} ${fingerprint(one.state)}`);
