@@ -1,7 +1,7 @@
 /** The command line, the reviewer and the dashboard. */
 import { execFile } from 'node:child_process';
 import { cpSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { sum } from '../../../stats.ts';
@@ -62,19 +62,29 @@ const ls = (what: string, seed: (setup: Setup) => Promise<void>): Case => ({
   theirs: program(({ port }) => [NODE, pathOf('../scan-worker.js'), String(port)]),
 });
 
+const ROOT = pathOf('../../../../../../');
+/** The command and the reviewer as the package ships them. In a clone, the command runs the unbundled reviewer. */
+const SHIPPED = ['cli/bin', 'cli/bundle', 'review/bundle', 'review/grammars'].map((one) => `packages/${one}`);
+const installedIn = ({ directory }: Setup): string => join(directory, 'node_modules/holdfast');
 const treeOf = ({ directory }: Setup): string => join(directory, 'tree');
 
-/** The code is that of pinned dependencies, so it is the same in every run. */
-const review = (what: string, packages: readonly string[], size: Size): Case => ({
+/** @param sources paths in this repository */
+const review = (what: string, sources: readonly string[], size: Size): Case => ({
   name: `holdfast review, ${what}`,
   peer: "Node's start",
   topology: 'none',
   size,
   async seed(setup) {
-    for (const name of packages)
-      cpSync(dirname(pathOf(import.meta.resolve(name))), join(treeOf(setup), name), { recursive: true });
+    const copy = (path: string, to: string) => cpSync(join(ROOT, path), join(to, path), { recursive: true });
+    for (const path of ['package.json', ...SHIPPED]) copy(path, installedIn(setup));
+    for (const path of sources) copy(path, treeOf(setup));
   },
-  ours: program((setup) => [NODE, CLI, 'review', treeOf(setup)]),
+  ours: program((setup) => [
+    NODE,
+    join(installedIn(setup), 'packages/cli/bin/holdfast.js'),
+    'review',
+    treeOf(setup),
+  ]),
   theirs: program(() => [NODE, '-e', '']),
 });
 
@@ -120,12 +130,16 @@ export const TOOLS: readonly Case[] = [
   ls('100 locks among 100,000 keys', seedOf(100, 100_000)),
   ls('100 locks among 100,000 released ones', seedReleased),
   ls('5,000 locks', seedOf(5_000, 0)),
-  review('small tree', ['redis-semaphore'], startsOf(3)),
-  review('large tree', ['ioredis', '@nestjs/core'], {
-    calls: 1,
-    warmUpRounds: 0,
-    rounds: 1,
-  }),
+  review('one file', ['packages/review/test/cases/job-lock.ts'], startsOf(3)),
+  review(
+    'an application',
+    ['packages/lab/src', 'packages/lab/test', 'packages/cli/src', 'packages/cli/test'],
+    {
+      calls: 1,
+      warmUpRounds: 0,
+      rounds: 1,
+    },
+  ),
   dashboardList(100, { calls: 10, warmUpRounds: 5, rounds: 10 }),
   dashboardList(5_000, { calls: 1, warmUpRounds: 2, rounds: 5 }),
 ];
