@@ -154,6 +154,7 @@ test.for<Example>([
   [js, "return redis.set('last-pot', pot.id);"],
   [js, "if (!pot) return next(new NotFound('pot'));"],
   [js, 'try { await dip(pot); } catch (failure) { return next(failure); }'],
+  [js, 'try { await dip(pot); } catch (error) { report(error); }'],
   [js, 'return callback(null, pot);'],
   [js, 'callback(undefined, pot);'],
   [js, 'return done();'],
@@ -171,6 +172,22 @@ test.for<Example>([
   [csharp, 'db.Add(pot); return db.SaveAsync(pot).Result;'],
   [csharp, 'await Task.WhenAll(pot.Parts.Select(async part => await Dip(part)));'],
 ])('work that has ended, and an outcome that is passed on, are cleared (%#)', check([]));
+
+test.for(['return glaze(token);', 'return countRefusal();'])('a refused caller may %s', async (refusal) => {
+  const verdict = await verdictOn({
+    'a.js': `async function countRefusal() { await redis.incr('refusals'); }
+export async function glaze(token) {
+  const ok = await redis.set('lock:pot', token, 'PX', 900, 'NX');
+  try {
+    if (!ok) ${refusal}
+    await dip();
+  } finally {
+    if (ok) await redis.eval(${UNLOCK}, 1, 'lock:pot', token);
+  }
+}`,
+  });
+  expect(verdict).toEqual([]);
+});
 
 test('the doubt names the call', async () => {
   const { inventory } = await scanFiles(js('return store(pot);'));

@@ -172,6 +172,28 @@ test.for(['fail();', 'return;'])(
   },
 );
 
+test.for([
+  ['conflict();', 'note'],
+  ["console.warn('busy');", 'fails-open likely'],
+])('the handler of a refusal that is an exception may call %s', async ([handler, verdict]) => {
+  const text = `export async function fire() {
+  let lock;
+  try { lock = await redlock.acquire(['kiln'], 900); } catch (error) { ${handler} }
+  try { await heat(); } finally { await lock.release(); }
+}`;
+  expect(await verdictOn({ 'a.js': text })).toEqual([verdict]);
+});
+
+test("a semaphore's refusal may throw after its rollback", async () => {
+  const text = `export async function fire(ctx) {
+  if ((await redis.incr('semaphore:kiln')) > 5) { await redis.decr('semaphore:kiln'); ctx.throw(429); }
+  try { await heat(); } finally {
+    await redis.decr('semaphore:kiln');
+  }
+}`;
+  expect(await verdictOn({ 'a.js': text })).toEqual(['semaphore-leak certain']);
+});
+
 test('an acquire function may throw through a call', async () => {
   const verdict = await verdictOn({
     'a.js': `export async function acquireLock(token) { if (!(${TAKE})) error(409); return true; }

@@ -18,9 +18,10 @@ export interface Context {
 }
 
 /** These match the receiver and the name, joined by dots. */
-const STARTS_TASK =
-  /^(Promise\.(all|allSettled|race|any)|Task\.(Run|When\w+|Factory\.StartNew)|(asyncio\.|loop\.)?(create_task|ensure_future|run_in_executor))$/;
-const ASYNCHRONOUS_TYPE = /Promise|Awaitable|Coroutine|Task/;
+const MAKES_PROMISE = /^(Promise\.(all|allSettled|race|any)|Task\.(Run|When\w+|Factory\.StartNew))$/;
+/** Code may hold a lock only to start such a task once. */
+const STARTS_IN_BACKGROUND = /^(create_task|ensure_future|run_in_executor)$/;
+const ASYNCHRONOUS_TYPE = /Promise|Awaitable|Coroutine|^Func<.*Task\b/;
 
 export function isAsynchronous(call: Call, context: Context): Likelihood {
   const { fn } = context;
@@ -28,8 +29,10 @@ export function isAsynchronous(call: Call, context: Context): Likelihood {
   const parameter = call.of ? undefined : fn.parameters.find(({ name }) => name === call.name);
   if (passesOutcome(call, context)) return 'no';
   if (call.callee) return call.callee === 'async' ? 'yes' : 'no';
-  if (ASYNCHRONOUS_TYPE.test(parameter?.type ?? '') || STARTS_TASK.test(pathOf(call).join('.'))) return 'yes';
+  if (ASYNCHRONOUS_TYPE.test(parameter?.type ?? '') || MAKES_PROMISE.test(pathOf(call).join('.')))
+    return 'yes';
   if (language === 'csharp') return call.name.endsWith('Async') ? 'yes' : 'no';
+  if (STARTS_IN_BACKGROUND.test(call.name)) return 'probably';
   if (!isJavaScript(language)) return !isSynchronous(call, fn) && isLikeAwaited(call, fn) ? 'probably' : 'no';
   return inJavaScript(call, context, parameter !== undefined);
 }

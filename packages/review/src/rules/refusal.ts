@@ -1,11 +1,11 @@
 /** Code that goes on although the lock was refused. */
-import { callStack, type Event, type Unfollowed } from '../analysis/values/event.ts';
+import { callStack, type Event, isUnfollowed, type Unfollowed } from '../analysis/values/event.ts';
 import { identity, NULL, plain, truth, type Value } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
 import type { Call, Code } from '../syntax/code.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { SENDS_MESSAGE, words } from '../vocabulary.ts';
-import { type Hold, releases, workId } from './hold.ts';
+import { type Hold, releases, stepId, workId } from './hold.ts';
 import { nestings } from './unawaited.ts';
 
 const ASSERTION = /^(assert|check(state|argument|notnull)?$|require|ensure|invariant|istrue|abort|throw)/i;
@@ -28,19 +28,19 @@ function isAssertion({ name, args = [] }: Unfollowed): boolean {
  * holder runs it with the same operands. Takes the holds of one entry point.
  */
 export function possibleExits(refused: Hold, holds: readonly Hold[]): Unfollowed[] {
-  const [winnerReleases, refusedReleases] = ['yes', 'no'].map((got) =>
-    holds.some((hold) => hold.got === got && releases(hold)),
-  );
+  const won = holds.filter(({ got }) => got === 'yes');
+  const isReleased = won.some(releases);
   // If the check is inverted, only a refused caller does the work.
-  if (refusedReleases && !winnerReleases) return [];
-  const usual = new Set(
-    holds.flatMap(({ got, unfollowed }) => (got === 'yes' ? unfollowed.map(signature) : [])),
-  );
-  const { unfollowed, criticalSection } = refused;
-  const end = refusedReleases
-    ? unfollowed.findLastIndex((one) => criticalSection.has(workId(one))) + 1
-    : undefined;
-  return unfollowed.slice(0, end).filter((one) => !usual.has(signature(one)));
+  if (!isReleased && holds.some((hold) => hold.got === 'no' && releases(hold))) return [];
+  const usual = new Set(won.flatMap(({ unfollowed }) => unfollowed.map(signature)));
+  const work = new Set(won.flatMap(({ criticalSection }) => [...criticalSection]));
+  const { events } = refused;
+  // An exit after the work comes too late.
+  const end = isReleased ? events.findLastIndex((event) => work.has(stepId(event))) + 1 : undefined;
+  return events
+    .slice(0, end)
+    .filter(isUnfollowed)
+    .filter((one) => !usual.has(signature(one)));
 }
 
 const signature = (code: Unfollowed): string =>
@@ -57,7 +57,7 @@ function withTruth(given: Value): string {
 }
 
 /** It is a part of sending a response or a message, or it computes an argument, so it is meant to return. */
-export function probablyReturns({ name, call, scope }: Unfollowed): boolean {
+function probablyReturns({ name, call, scope }: Unfollowed): boolean {
   const [nesting = []] = nestings(scope.fn.body, (code) => code === call);
   const sends = (one: Pick<Call, 'name' | 'of'>): boolean =>
     SENDS_MESSAGE.test(words(one.name)) || (one.name === 'Error' && namesIn(one.of)[0] === 'http');
@@ -67,10 +67,18 @@ export function probablyReturns({ name, call, scope }: Unfollowed): boolean {
   );
 }
 
+/** The first of the possible exits that is not meant to return. */
+export const doubtfulExit = (refused: Hold, holds: readonly Hold[]): Unfollowed | undefined =>
+  possibleExits(refused, holds).find((one) => !probablyReturns(one));
+
 /** Whether a refused caller gets to the work and to this release only if a call that may throw returns. */
 export function mayBeSkipped(release: Event, refused: Hold, holds: readonly Hold[]): boolean {
-  const exit = possibleExits(refused, holds).find((one) => !probablyReturns(one));
-  return exit !== undefined && ignoresRefusal(holds) && !runsAfterThrow(release, exit);
+  const exit = doubtfulExit(refused, holds);
+  const work = holds.flatMap(({ got, failed, calls }) => (got === 'yes' && !failed ? calls : []));
+  const works = holds.flatMap((hold) => (hold.got === 'no' ? [...hold.works] : []));
+  return (
+    exit !== undefined && work.every((call) => works.includes(workId(call))) && !runsAfterThrow(release, exit)
+  );
 }
 
 /** The cleanup is in a `finally` around the call, or was registered before it, as with `defer` and `using`. */

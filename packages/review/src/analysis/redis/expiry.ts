@@ -105,7 +105,7 @@ function flattened(args: readonly Arg[]): Arg[] {
 
 const VARIABLE = /^\w+(\.\w+)*$/;
 /** The analysis makes up these names for values. */
-const INTERNAL_NAME = /^(value|result|item|itself|promise|script|options)\b/;
+const INTERNAL_NAME = /^(value|result|item|itself|promise|script)$/;
 
 /** Source code that has this value, or '' if none is known. */
 function written(value: Value): string {
