@@ -1,4 +1,5 @@
 /** Code that goes on although the lock was refused. */
+import { USE_OF_NULL } from '../analysis/interpreter/stops.ts';
 import { callStack, type Event, isUnfollowed, type Unfollowed } from '../analysis/values/event.ts';
 import { identity, NULL, plain, truth, type Value } from '../analysis/values/value.ts';
 import { groupBy } from '../multimap.ts';
@@ -40,7 +41,7 @@ export function possibleExits(refused: Hold, holds: readonly Hold[]): Unfollowed
   return events
     .slice(0, end)
     .filter(isUnfollowed)
-    .filter((one) => !usual.has(signature(one)));
+    .filter((one) => one.name !== USE_OF_NULL.name && !usual.has(signature(one)));
 }
 
 const signature = (code: Unfollowed): string =>

@@ -20,7 +20,7 @@ const ASSERTION = /^(assert(\.ok)?|invariant)$|(^|\.)(require|check)No[nt]Null$/
 /** `isLogging` skips these, although only a logger's are sure to return. */
 const MAY_EXIT = /^(errorf?|fatal|exit|panic|require)$/i;
 
-const USE_OF_NULL = { name: 'null' };
+export const USE_OF_NULL = { name: 'null' };
 
 export function mayStop(
   interpreter: Interpreter,

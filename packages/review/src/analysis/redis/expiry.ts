@@ -79,12 +79,10 @@ function impliedUnit(
 }
 
 const MAKES_DURATION = /\b(Duration\.of|TimeSpan\b|time\.[A-Z]|timedelta\()/;
-const MAKES_NUMBER = /(Millis|[sS]econds|Milliseconds)(\(\))?(?![\w(=])|\//;
+/** `toMillis()`, `TotalSeconds`, `Seconds()`, or a division by a unit. */
+const MAKES_NUMBER = /\.(to|get|total_?)(millis|seconds)|\.(milli)?seconds\(\)|\//i;
 
-const isDuration = (source: string): boolean =>
-  MAKES_DURATION.test(source) &&
-  !MAKES_NUMBER.test(source.replace(/\([^()]+\)$/, '(…)')) &&
-  !/^int/.test(source);
+const isDuration = (source: string): boolean => MAKES_DURATION.test(source) && !MAKES_NUMBER.test(source);
 
 const NOT_AN_AMOUNT = /\b(nx|When\.\w+|CommandFlags\.\w+|cb|callback|done)$/i;
 
