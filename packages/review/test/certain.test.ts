@@ -354,3 +354,13 @@ describe('a command in another method', () => {
     expect(await findingsOf(code('id'))).toEqual(['semaphore-leak likely']);
   });
 });
+
+test('two keys that were both lost are not taken for certain to be the same', async () => {
+  const { findings } = await scanFiles({
+    'a.py': `def key_of(name): return None
+def acquire_lock(redis, token): return redis.set(key_of("lock"), token, nx=True, ex=9)
+def release_lock(redis, token): redis.eval(${UNLOCK}, 1, key_of("lock"), token)
+def keep_lock_statistics(redis): redis.expire(key_of("statistics"), 60)`,
+  });
+  expect(findings.filter(({ sure }) => sure === 'certain')).toEqual([]);
+});

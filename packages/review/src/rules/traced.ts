@@ -61,7 +61,8 @@ function isTiedByName(event: Event, lock: Lock): boolean {
 
 /** Whether a command in another function has the same key. Two parameters or fields may only share a name. */
 function hasKeyOf({ acquire, keys }: Lock, event: Event): boolean {
-  if (!keys.some((key) => sameKey(key, event.key))) return false;
+  // No key is null, so the analysis has lost this one.
+  if (event.key === 'null' || !keys.some((key) => sameKey(key, event.key))) return false;
   if (/[A-Za-z]/.test(pattern(event.key))) return true;
   const [at, origin] = [locationOf(event), locationOf(acquire)];
   const isBeside = at.file === origin.file && at.scope.class === origin.scope.class;

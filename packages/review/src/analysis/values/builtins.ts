@@ -70,6 +70,7 @@ export function builtinResult(name: string, of: Value | undefined, args: readonl
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);
   if (/^Promise\.(race|any)$/.test(whole) && values[0]?.is === 'list') return winnerOf(values[0].items);
+  if (whole === 'cjson.decode' && contains(values[0] ?? NULL, 'clock')) return values[0];
   // KEYS and ARGV have a null in front, since Lua counts from 1.
   if (name === 'unpack' && values.length === 1 && values[0]?.is === 'list' && values[0].items[0] === NULL)
     return { is: 'list', items: values[0].items.slice(1) };
@@ -148,7 +149,7 @@ function derived(name: string, of: Value | undefined, values: readonly Value[]):
 
 const clockUnless = (of: Value | undefined): Value => (of?.is === 'server clock' ? of : { is: 'clock' });
 
-const CLASS_OR_STANDARD_MODULE = /(^|\.)[A-Z]\w*$|^(strconv|strings|c?json|math|fmt|redis)$/;
+const CLASS_OR_STANDARD_MODULE = /(^|\.)[A-Z]\w*$|^(strconv|strings|json|math|fmt|redis)$/;
 
 /** What a conversion applies to, the receiver or the first argument: `String.valueOf(x)`, `x.toString()`. */
 function operandOf(of: Value | undefined, values: readonly Value[]): Value | undefined {
