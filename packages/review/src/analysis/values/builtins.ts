@@ -70,10 +70,6 @@ export function builtinResult(name: string, of: Value | undefined, args: readonl
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);
   if (/^Promise\.(race|any)$/.test(whole) && values[0]?.is === 'list') return winnerOf(values[0].items);
-  if (whole === 'cjson.decode' && contains(values[0] ?? NULL, 'clock')) return values[0];
-  // KEYS and ARGV have a null in front, since Lua counts from 1.
-  if (name === 'unpack' && values.length === 1 && values[0]?.is === 'list' && values[0].items[0] === NULL)
-    return { is: 'list', items: values[0].items.slice(1) };
   if (name === 'negate') return unknown(`-${identity(values[0] ?? NULL)}`);
   if (/^(Date|moment|dayjs)$/.test(name)) return values[0] ?? { is: 'clock' };
   const collection = newCollection(name, of, args);
@@ -82,7 +78,16 @@ export function builtinResult(name: string, of: Value | undefined, args: readonl
     return of.items.at(values[0]?.is === 'constant' ? Number(values[0].value) : -1);
   if (/^(de)?serialize$/.test(name)) return values[0];
   if (of?.is === 'unknown' && of.name === 'context') return unknown('ctx');
-  return scalarResult(name, of, values);
+  return unpackedArgument(whole, values) ?? scalarResult(name, of, values);
+}
+
+/** The ways in which a script gives names to its arguments: `cjson.decode(ARGV[1])` and `unpack(ARGV)`. */
+function unpackedArgument(name: string, [value = NULL, from]: readonly Value[]): Value | undefined {
+  if (from !== undefined) return undefined;
+  if (name === 'cjson.decode') return contains(value, 'clock') ? value : undefined;
+  // KEYS and ARGV have a null in front, since Lua counts from 1.
+  const isTable = /^(table\.)?unpack$/.test(name) && value.is === 'list' && value.items[0] === NULL;
+  return isTable ? { is: 'list', items: value.items.slice(1) } : undefined;
 }
 
 const LIST_FACTORY = /^(asList|singletonList|singleton|listOf|arrayOf|mutableListOf|newArrayList|ArrayList)$/;
