@@ -15,8 +15,11 @@ export function printable(text: string): string {
   return text.replace(/\t/g, '  ').replace(CONTROL_CHARACTERS, '\ufffd');
 }
 
+/** `1,234`. Loading the number formats of `Intl` would slow down every run. */
+const grouped = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+
 const pluralise = (count: number, one: string, plural = `${one}s`) =>
-  `${count.toLocaleString('en')} ${count === 1 ? one : plural}`;
+  `${grouped(count)} ${count === 1 ? one : plural}`;
 
 /** The entries that count: no silenced possible locks, and those in tests and examples only on request. */
 function entries({ inventory, includeTests }: Scan, status: InventoryEntry['status']): InventoryEntry[] {
@@ -72,7 +75,7 @@ function reviewed(judged: readonly InventoryEntry[]): string {
   const unsafe = judged.filter(mayNeverExpire).length;
   const timeouts = [
     ...(endless > 0 ? [`${pluralise(endless, 'has', 'have')} no timeout`] : []),
-    ...(unsafe > 0 ? [`${unsafe.toLocaleString('en')} may never expire`] : []),
+    ...(unsafe > 0 ? [`${grouped(unsafe)} may never expire`] : []),
     ...(unknown > 0 ? [`${pluralise(unknown, 'has', 'have')} an unknown timeout`] : []),
   ];
   if (timeouts.length === 0 && judged.length > 0)

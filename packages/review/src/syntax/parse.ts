@@ -60,7 +60,7 @@ export function parse(path: string, language: Language, source: string): Parsed 
   const tree = parser?.parse(language === 'typescript' || language === 'tsx' ? withoutUsing(code) : code);
   if (!tree) throw new Error(`no parser for ${language}`);
   const reader = new Reader(path, language, source, RULES[language]);
-  reader.unit.top = reader.code(plainTree(tree));
+  reader.unit.top = reader.code(plainTree(tree, source));
   for (const [name, value] of constantsOf(reader.unit.top))
     if (!reader.unit.constants.has(name)) reader.unit.constants.set(name, value);
   if (language === 'go')

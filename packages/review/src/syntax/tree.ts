@@ -1,5 +1,5 @@
 /** A parser's tree as plain objects: asking the parser for each node would take most of the time. */
-import type { Tree as ParserTree, TreeCursor } from 'web-tree-sitter';
+import type { Tree as ParserTree } from 'web-tree-sitter';
 
 export interface Tree {
   readonly type: string;
@@ -20,39 +20,49 @@ const MAX_DEPTH = 800;
 
 export class TooDeepError extends Error {}
 
-export function plainTree(parsed: ParserTree): Tree {
+const PUNCTUATION = new Set(['(', ')', '{', '}', '[', ']', ',', ';', '.', ':', '"', "'", '`']);
+
+/** What all nodes of one type share. */
+interface Kind extends Pick<Tree, 'type' | 'named'> {
+  readonly isComment: boolean;
+  readonly isPunctuation: boolean;
+}
+
+/** Each question to the cursor is a call into WebAssembly, so kinds are cached and lines are counted here. */
+export function plainTree(parsed: ParserTree, source: string): Tree {
   const cursor = parsed.walk();
+  const kinds = new Map<number, Kind>();
+  const kindHere = (): Kind => {
+    const { nodeType: type, nodeIsNamed: named } = cursor;
+    return { type, named, isComment: type.includes('comment'), isPunctuation: PUNCTUATION.has(type) };
+  };
+  let line = 1;
+  let lineEnd = source.indexOf('\n');
+
+  function plain({ type, named }: Kind, field: string | undefined, depth: number): Tree {
+    if (depth > MAX_DEPTH) throw new TooDeepError();
+    const start = cursor.startIndex;
+    // The nodes come in the order of their starts.
+    for (; lineEnd >= 0 && lineEnd < start; line++) lineEnd = source.indexOf('\n', lineEnd + 1);
+    const children: Tree[] = [];
+    const tree: Tree = { type, field, named, start, end: cursor.endIndex, line, children };
+    if (!cursor.gotoFirstChild()) return tree;
+    do {
+      const kind = kinds.getOrInsertComputed(cursor.nodeTypeId, kindHere);
+      const name = cursor.currentFieldName ?? undefined;
+      // PHP's `.` is an operator, and has a field.
+      if (!kind.isComment && !(kind.isPunctuation && name === undefined))
+        children.push(plain(kind, name, depth + 1));
+    } while (cursor.gotoNextSibling());
+    cursor.gotoParent();
+    return tree;
+  }
+
   try {
-    return plain(cursor, cursor.nodeType, 0);
+    return plain(kindHere(), undefined, 0);
   } finally {
     cursor.delete();
   }
-}
-
-const PUNCTUATION = new Set(['(', ')', '{', '}', '[', ']', ',', ';', '.', ':', '"', "'", '`']);
-
-function plain(cursor: TreeCursor, type: string, depth: number): Tree {
-  if (depth > MAX_DEPTH) throw new TooDeepError();
-  const children: Tree[] = [];
-  const tree: Tree = {
-    type,
-    field: cursor.currentFieldName ?? undefined,
-    named: cursor.nodeIsNamed,
-    start: cursor.startIndex,
-    end: cursor.endIndex,
-    line: cursor.startPosition.row + 1,
-    children,
-  };
-  if (cursor.gotoFirstChild()) {
-    do {
-      const type = cursor.nodeType;
-      // PHP's `.` is an operator, and has a field.
-      const dropped = (PUNCTUATION.has(type) && cursor.currentFieldName === null) || /comment/.test(type);
-      if (!dropped) children.push(plain(cursor, type, depth + 1));
-    } while (cursor.gotoNextSibling());
-    cursor.gotoParent();
-  }
-  return tree;
 }
 
 export function field(tree: Tree, name: string): Tree | undefined {
