@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { unescape as unescapePath } from 'node:querystring';
 import { type Plugin, preview } from 'vite';
 
@@ -11,13 +11,28 @@ export async function serveSite(
   const server = await preview({
     configFile: false,
     appType: 'mpa',
-    plugins: [notFoundPage(outDir)],
+    plugins: [finalSlash(outDir, base), notFoundPage(outDir)],
     base,
     build: { outDir },
     preview: { host: '127.0.0.1', port: 0 },
   });
   return { url: server.resolvedUrls?.local[0] ?? '', close: () => server.close() };
 }
+
+const pathOf = (url: string): string => posix.normalize(unescapePath(url.replace(/\?.*/, '')));
+
+/** Redirects `/docs` to `/docs/`, as GitHub Pages does. */
+const finalSlash = (outDir: string, base: string): Plugin => ({
+  name: 'final-slash',
+  configurePreviewServer({ middlewares }) {
+    middlewares.use(({ url = '' }, response, next) => {
+      const path = pathOf(url);
+      const index = join(outDir, posix.relative(base, path), 'index.html');
+      if (path.endsWith('/') || !`${path}/`.startsWith(base) || !existsSync(index)) return next();
+      response.writeHead(302, { location: url.replace(/\?|$/, '/$&') }).end();
+    });
+  },
+});
 
 /** Answers an unknown address with 404.html, as GitHub Pages does. */
 const notFoundPage = (outDir: string): Plugin => ({
@@ -26,8 +41,9 @@ const notFoundPage = (outDir: string): Plugin => ({
     ({ middlewares }) =>
     () => {
       middlewares.use(({ url = '' }, response, next) => {
-        // Vite serves the pages after this hook.
-        if (existsSync(join(outDir, unescapePath(url.replace(/\?.*/, ''))))) return next();
+        // Vite has served all other files by now, and serves the pages after this hook.
+        const path = pathOf(url);
+        if (path.endsWith('.html') && existsSync(join(outDir, path))) return next();
         response.writeHead(404, { 'content-type': 'text/html' }).end(readFileSync(join(outDir, '404.html')));
       });
     },

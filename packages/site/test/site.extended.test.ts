@@ -323,6 +323,90 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     expect(await tab.locator(':focus').textContent()).toBe('read-write locks');
   });
 
+  describe.each([
+    [1280, 'light'],
+    [1280, 'dark'],
+    [390, 'light'],
+    [390, 'dark'],
+  ] as const)('at %i px in %s mode', (width, scheme) => {
+    /** Presses a key repeatedly, and returns each element that was out of sight while it had the focus. */
+    async function hiddenStops(tab: Page, key: string, count: number): Promise<string[]> {
+      const hidden: string[] = [];
+      for (let i = 0; i < count; i++) {
+        await tab.keyboard.press(key);
+        const text = await tab.evaluate<string | null>(`{
+          const focused = document.activeElement;
+          const isOnScreen = [...focused.getClientRects()].some(({ left, top, width, height }) =>
+            focused.contains(document.elementFromPoint(left + width / 2, top + height / 2)),
+          );
+          // A table can be taller than the screen.
+          isOnScreen || focused.matches('table') ? null : focused.outerHTML.slice(0, 120);
+        }`);
+        if (text !== null) hidden.push(text);
+      }
+      return hidden;
+    }
+
+    test('Shift+Tab does not put the focus under the top bar', async () => {
+      const { tab, visit } = await open(width, scheme);
+      await visit('docs/reference/errors.html');
+      const links = tab.locator('.vp-doc a');
+      await links.last().focus();
+      expect(await hiddenStops(tab, 'Shift+Tab', (await links.count()) - 1)).toEqual([]);
+    });
+
+    test('Tab stops only at what is on the screen', async () => {
+      const { tab, visit } = await open(width, scheme);
+      await visit('docs/reference/errors.html');
+      expect(await hiddenStops(tab, 'Tab', 30)).toEqual([]);
+    });
+
+    test('the keyboard reaches the sidebar, and goes back up in it', async () => {
+      const { tab, visit } = await open(width, scheme);
+      await visit('docs/reference/errors.html');
+      await tab.setViewportSize({ width, height: 400 });
+      const links = tab.locator('.VPSidebar a:visible');
+      if (width === 390) await tab.getByRole('button', { name: 'Menu' }).press('Enter');
+      await links.last().hover();
+      await links.last().focus();
+      expect(await hiddenStops(tab, 'Shift+Tab', (await links.count()) - 1)).toEqual([]);
+    });
+
+    test.each(['docs', 'docs?from=mail#top', '/holdfast'])('"%s" gets its final slash', async (path) => {
+      const { tab, problems, visit } = await open(width, scheme);
+      await visit(path);
+      expect(tab.url()).toBe(new URL(path.replace(/\w+/, '$&/'), site.url).href);
+      expect(problems).toEqual([]);
+    });
+
+    test.each(['assets/', 'assets', '100%'])('"%s" gets the page for unknown addresses', async (path) => {
+      const { tab } = await open(width, scheme);
+      expect((await tab.goto(site.url + path))?.status()).toBe(404);
+      await tab.getByRole('heading', { name: 'Page not found' }).waitFor();
+    });
+
+    test('an anchor with a stray percent sign is ignored', async () => {
+      const { tab, problems, visit } = await open(width, scheme);
+      await tab.goto('about:blank');
+      await visit('#100%');
+      await tab.locator('.diagram svg').waitFor();
+      expect(problems).toEqual([]);
+    });
+
+    test("the benchmark's chart follows the colour scheme", async () => {
+      const { tab, visit } = await open(width, scheme);
+      await visit('docs/internals/benchmarks.html');
+      const picture = await tab.locator('.vp-doc img[src$=".svg"]').first().screenshot();
+      const brightness = await tab.evaluate<number>(`(async () => {
+        const response = await fetch('data:image/png;base64,${picture.toString('base64')}');
+        const context = new OffscreenCanvas(1, 1).getContext('2d');
+        context.drawImage(await createImageBitmap(await response.blob()), -2, -2);
+        return context.getImageData(0, 0, 1, 1).data[1];
+      })()`);
+      expect(brightness > 128 ? 'light' : 'dark').toBe(scheme);
+    });
+  });
+
   test('an example has its place in the sidebar, and links to its neighbours', async () => {
     const { tab, visit } = await open(1280, 'light');
     await visit('examples/recipes/spread-shards.html');

@@ -3,8 +3,14 @@
 import { nextTick } from 'vue';
 
 /** `:target` would miss the addresses that the router sets. */
-export const linkTarget = (): HTMLElement | null =>
-  document.getElementById(decodeURIComponent(location.hash.slice(1)));
+export function linkTarget(): HTMLElement | null {
+  try {
+    return document.getElementById(decodeURIComponent(location.hash.slice(1)));
+  } catch {
+    // An anchor such as `#100%` cannot be decoded, so it names nothing.
+    return null;
+  }
+}
 
 /** Makes a change to the page's height, and scrolls so that a target on the screen does not move. */
 export async function keepingTargetInPlace(change: () => void): Promise<void> {

@@ -54,7 +54,24 @@ const DIAGRAMS = `
 const TARGETS = `
   .VPContent[tabindex]:focus, .vp-doc [tabindex="-1"]:focus { outline: none }`;
 
+/**
+ * The browser scrolls to whatever gets the focus, but does not know that the bars at the top cover it. On a
+ * narrow screen, the theme only moves the closed sidebar aside, so Tab would still stop at its links.
+ */
+const FOCUS = `
+  .VPDoc .content * { scroll-margin-top: 134px }
+  @media (min-width: 960px) {
+    .VPSidebar { scroll-padding-top: var(--vp-nav-height) }
+  }
+  @media (max-width: 959px) {
+    #app .VPSidebar:not(.open) { visibility: hidden; transition-property: opacity, transform, visibility }
+  }`;
+
+/** A chart is drawn on white. The rotation gives its inverted colours their hues back. */
+const CHARTS = `
+  .dark .vp-doc img[src$=".svg"] { filter: invert(0.9) hue-rotate(180deg) }`;
+
 const NOT_FOUND = `
   .not-found { max-width: 688px; margin: auto; padding: 64px 24px }`;
 
-export const STYLE = CODE + COPY + INLINE_CODE + TABLES + DIAGRAMS + TARGETS + NOT_FOUND;
+export const STYLE = CODE + COPY + INLINE_CODE + TABLES + DIAGRAMS + TARGETS + FOCUS + CHARTS + NOT_FOUND;
