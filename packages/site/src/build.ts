@@ -2,7 +2,6 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type LinkTargets, sitePath } from './links.ts';
-import { type Mention, readMentions } from './mentions.ts';
 import type { NavGroup, NavItem } from './navigation.ts';
 import { ROOT, runVitePress, TOOLS } from './tools.ts';
 
@@ -16,15 +15,11 @@ export interface SiteData {
   readonly targets: LinkTargets;
   /** The texts of the library's errors and warnings, by their code. */
   readonly messages: Readonly<Record<string, readonly string[]>>;
+  /** Other terms for a page or section, by its address. */
+  readonly synonyms: Readonly<Record<string, readonly string[]>>;
 }
 
-/** @public for the configuration in tools/, which the check for unused code does not read */
-export interface ConfigData extends SiteData {
-  readonly mentions: Readonly<Record<string, readonly Mention[]>>;
-}
-
-export async function buildSite(pages: ReadonlyMap<string, string>, site: SiteData): Promise<void> {
-  const data: ConfigData = { ...site, mentions: readMentions(pages) };
+export async function buildSite(pages: ReadonlyMap<string, string>, data: SiteData): Promise<void> {
   // Inside tools/, so that the compiled pages can import Vue.
   const stage = mkdtempSync(join(TOOLS, 'stage-'));
   try {

@@ -10,6 +10,7 @@ import { readMessages } from './messages.ts';
 import { manualSidebar, readSidebar } from './navigation.ts';
 import { readPages } from './pages.ts';
 import { serveSite } from './serve.ts';
+import { readSynonyms } from './synonyms.ts';
 import { installTools, ROOT } from './tools.ts';
 
 const OPTIONS = {
@@ -40,7 +41,8 @@ async function build(outDir: string, base: string, steps: readonly string[]): Pr
   const sidebar = [...manualSidebar(pages, targets), { text: 'API', items: api, collapsed: true }];
   console.error(`Building ${pages.size} pages…`);
   const messages = readMessages(ROOT);
-  await buildSite(pages, { version, outDir, base, sidebar, lab: LAB_PAGES, targets, messages });
+  const synonyms = readSynonyms(ROOT, targets);
+  await buildSite(pages, { version, outDir, base, sidebar, lab: LAB_PAGES, targets, messages, synonyms });
   console.error(`Running the lab (steps: ${steps})…`);
   await writeLabPages(outDir, steps);
   const dead = deadLinks(outDir, base);

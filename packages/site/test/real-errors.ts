@@ -1,8 +1,11 @@
-/** Makes the library throw its errors, for the search to find. */
+/** Makes the library and Node throw their errors, for the search to find. */
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { Holdfast } from '../../holdfast/src/index.ts';
-import { closedPort, startServer } from '../../testkit/src/index.ts';
+import { closedPort, startServer, temporaryFolder } from '../../testkit/src/index.ts';
 
 export type CodedError = Error & { code: string };
 
@@ -58,6 +61,22 @@ export async function realErrors(): Promise<CodedError[]> {
     away.disconnect();
     await server.stop();
   }
+}
+
+/** What Node prints after a newcomer's first mistakes, and the part of it that a person would type. */
+export function firstErrors(): { phrase: string; output: string }[] {
+  const imports = "import { Holdfast } from 'holdfast';";
+  return [
+    { phrase: 'holdfast is not defined', type: 'module', code: "await holdfast.lock('a').use(() => {});" },
+    { phrase: 'Cannot use import statement outside a module', type: 'commonjs', code: imports },
+    { phrase: 'ERR_MODULE_NOT_FOUND', type: 'module', code: imports },
+    { phrase: 'ERR_MODULE_NOT_FOUND', type: 'module', code: "import './connect.ts';" },
+  ].map(({ phrase, type, code }) => {
+    const cwd = temporaryFolder();
+    writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type }));
+    writeFileSync(join(cwd, 'main.ts'), code);
+    return { phrase, output: spawnSync(process.execPath, ['main.ts'], { cwd, encoding: 'utf8' }).stderr };
+  });
 }
 
 async function errorOf(call: () => unknown): Promise<CodedError> {

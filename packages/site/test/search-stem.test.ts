@@ -11,6 +11,9 @@ test.each([
   expect(new Set(forms.split(' ').map((word) => stem(word))).size).toBe(1);
 });
 
-test.each(['ping', 'string', 'red', 'MOVED', 'LOADING', 'HOLDFAST_CLOSED'])('%s keeps its ending', (word) => {
-  expect(stem(word)).toBe(word.toLowerCase());
-});
+test.each(['ping', 'string', 'red', '#MOVED', '#LOADING', 'HOLDFAST_CLOSED'])(
+  '%s keeps its ending',
+  (word) => {
+    expect(stem(word)).toBe(word.toLowerCase());
+  },
+);

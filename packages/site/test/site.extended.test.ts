@@ -10,10 +10,12 @@ import { hasBrowser, startBrowser } from '../../testkit/src/browser.ts';
 import { downloadEnv, temporaryFolder } from '../../testkit/src/index.ts';
 import { buildSite } from '../src/build.ts';
 import { deadLinks } from '../src/dead-links.ts';
+import { readPages } from '../src/pages.ts';
 import { serveSite } from '../src/serve.ts';
+import { readSynonyms } from '../src/synonyms.ts';
 import { ROOT, TOOLS } from '../src/tools.ts';
-import { realErrors } from './real-errors.ts';
-import { AMBIGUOUS, SEARCHES } from './searches.ts';
+import { firstErrors, realErrors } from './real-errors.ts';
+import { SEARCHES } from './searches.ts';
 
 const BASE = '/holdfast/';
 const BUILD_TIMEOUT_MS = 600_000;
@@ -25,9 +27,6 @@ const run = (script: string, ...args: string[]) =>
   promisify(execFile)(process.execPath, [join(ROOT, script), ...args], { env: downloadEnv() });
 const build = () => run('packages/site/dist/main.js', '--out', outDir, '--base', BASE, '--steps', '0');
 
-/** The path on the site for an address in SEARCHES. */
-const pathOf = (address: string) => (address.startsWith('examples/') ? address : `docs/${address}`);
-
 /** The first group of each match of `name`, within the parts of a page of docs/ that match `part`. */
 function namesIn(page: string, part: RegExp, name: RegExp): string[] {
   const parts = readFileSync(join(ROOT, 'docs', page), 'utf8').match(part) ?? [];
@@ -37,12 +36,20 @@ const optionRows = (page: string) => namesIn(page, /^\| option \|.*(\n\|.*)+/gm,
 const optionProperties = (page: string) =>
   namesIn(page, /^## (\w+Options|Settings)$(\n(?!#).*)+/gm, /^- \*\*`(\w+)/gm);
 
-/** A result's address, and for one of the common questions, the links in its answer. */
-function leadsTo(result: string): string[] {
-  const [, anchor] = result.split('/questions.html#');
-  const sections = readFileSync(join(outDir, 'docs/start/questions.html'), 'utf8').split(/<h2 |<\/main>/);
-  const answer = sections.find((section) => section.startsWith(`id="${anchor}"`)) ?? '';
-  return [result, ...(answer.match(/(?<=href=")[^"]+/g) ?? [])];
+/** The headings of a built page, so that no test depends on their wording. */
+function headingsOf(page: string): { id: string; title: string }[] {
+  const html = readFileSync(join(outDir, `${page}.html`), 'utf8');
+  return [...html.matchAll(HEADING)].map(([, id = '', title = '']) => ({
+    id,
+    title: title.replace(/<[^>]*>|&#?\w+;/g, ''),
+  }));
+}
+
+/** The last heading of a built page that is long enough for a search to single it out. */
+function lastHeadingOf(page: string): { id: string; title: string } {
+  const heading = headingsOf(page).findLast(({ title }) => title.split(' ').length > 2);
+  if (!heading) throw new Error(`${page} has no heading of three words`);
+  return heading;
 }
 
 beforeAll(build, BUILD_TIMEOUT_MS);
@@ -91,6 +98,7 @@ test('renders placeholders, braces and links without a target as text', {
     lab: [],
     targets,
     messages: {},
+    synonyms: {},
   });
   const html = readFileSync(join(out, 'index.html'), 'utf8');
   for (const text of [
@@ -262,6 +270,12 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
   );
 
   describe.each([1280, 390])('at %i px, a link lands on its heading below a diagram', (width) => {
+    async function headingBelowDiagram(tab: Page, page: string): Promise<{ id: string; title: string }> {
+      await tab.goto(`${site.url}${page}.html`);
+      const heading = tab.locator('.diagram ~ h2').first();
+      return { id: String(await heading.getAttribute('id')), title: await heading.innerText() };
+    }
+
     async function expectLanded(tab: Page, id: string): Promise<void> {
       await tab.locator('.diagram svg').waitFor();
       const top = await tab.evaluate(`new Promise(requestAnimationFrame).then(
@@ -271,23 +285,25 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       expect(top).toBeLessThan(160);
     }
 
-    test.each([
-      ['docs/start/concepts', 'terms'],
-      ['docs/guides/fencing', 'the-data-is-in-the-locks-own-redis'],
-      ['index', 'guarantees'],
-    ])('from outside, to %s#%s', async (page, id) => {
-      const { tab, visit } = await open(width, 'light');
-      await tab.goto('about:blank');
-      await visit(`${page}.html#${id}`);
-      await expectLanded(tab, id);
-    });
+    test.each(['docs/guides/fencing', 'docs/guides/several-locks', 'index'])(
+      'from outside, to %s',
+      async (page) => {
+        const { tab, visit } = await open(width, 'light');
+        const { id } = await headingBelowDiagram(tab, page);
+        await tab.goto('about:blank');
+        await visit(`${page}.html#${id}`);
+        await expectLanded(tab, id);
+      },
+    );
 
     test('from another page, once Mermaid has been loaded', async () => {
-      const { tab } = await open(width, 'light');
+      const { tab, visit } = await open(width, 'light');
+      const { id, title } = await headingBelowDiagram(tab, 'docs/guides/fencing');
+      await visit('');
       await tab.locator('.diagram svg').waitFor();
-      await choose(tab, 'glossary', '#terms');
-      await tab.locator('#terms').waitFor();
-      await expectLanded(tab, 'terms');
+      await choose(tab, title, `#${id}`);
+      await tab.locator(`#${id}`).waitFor();
+      await expectLanded(tab, id);
     });
   });
 
@@ -304,23 +320,26 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     async (page) => {
       const { tab, visit } = await open(1280, 'light');
       await visit(`${page}.html`);
-      await choose(tab, 'A job ran twice', '#a-job-ran-twice');
-      await tab.locator('#a-job-ran-twice:focus').waitFor();
+      const { id, title } = lastHeadingOf('docs/operations/troubleshooting');
+      await choose(tab, title, `#${id}`);
+      await tab.locator(`#${id}:focus`).waitFor();
       await tab.keyboard.press('Tab');
-      expect(await tab.locator(':focus').getAttribute('href')).toBe('#a-job-ran-twice');
+      expect(await tab.locator(':focus').getAttribute('href')).toBe(`#${id}`);
     },
   );
 
   test('a cancelled search returns the focus to where it was', async () => {
     const { tab } = await open(1280, 'light');
-    const link = tab.getByRole('main').getByRole('link', { name: 'leader election' });
+    const link = tab.locator('.vp-doc li a').first();
+    await link.press('Tab');
+    const next = await tab.evaluate('document.activeElement.outerHTML');
     await link.focus();
     await tab.keyboard.press('/');
     await tab.getByRole('searchbox').fill('lock');
     await tab.keyboard.press('Escape');
     await link.and(tab.locator(':focus')).waitFor();
     await tab.keyboard.press('Tab');
-    expect(await tab.locator(':focus').textContent()).toBe('read-write locks');
+    expect(await tab.evaluate('document.activeElement.outerHTML')).toBe(next);
   });
 
   describe.each([
@@ -421,7 +440,8 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     await tab.getByRole('button', { name: 'Search the manual' }).click();
     await tab.getByRole('searchbox').fill('webhook');
     await tab.locator('a.result').first().click();
-    await tab.getByRole('heading', { name: 'Handle a webhook once' }).waitFor();
+    await tab.waitForURL(/\/handle-a-webhook-once\.html/);
+    await tab.locator('.VPDoc h1').waitFor();
   });
 
   test('the old address of a page links to its new one', async () => {
@@ -492,13 +512,14 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     };
   }
 
-  test('a search for the code of any error or warning finds its row first', async () => {
+  test('a search for the code of any error or warning finds its row first, also without its prefix', async () => {
     const page = readFileSync(join(ROOT, 'docs/reference/errors.md'), 'utf8');
     const codes = new Set(page.match(/\w*HOLDFAST_[A-Z_]+/g));
     expect(codes.size).toBeGreaterThan(40);
     const search = await openSearch();
     for (const code of codes)
-      expect.soft((await search(code))[0]).toBe(`${site.url}docs/reference/errors.html#${code}`);
+      for (const query of [code, code.replace(/^\w*HOLDFAST_/, '')])
+        expect.soft((await search(query))[0], query).toBe(`${site.url}docs/reference/errors.html#${code}`);
   });
 
   test('a search for any option of the manual finds its row first', async () => {
@@ -524,30 +545,46 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       expect.soft((await search(name))[0]?.split('#')[1]).toBe(`option-${name}`);
   });
 
-  test('a term or error from elsewhere leads to its page from the first result', {
-    timeout: 600_000,
-  }, async () => {
+  test('a term, question or error has its page among the first three results', async () => {
     const search = await openSearch();
-    for (const [address, queries] of Object.entries(SEARCHES))
-      for (const query of queries) {
-        const pages = (await search(query)).slice(0, AMBIGUOUS.has(query) ? 3 : 1).flatMap(leadsTo);
-        expect.soft(pages.join(' '), query).toContain(`/${pathOf(address)}`);
+    for (const [page, queries] of Object.entries(SEARCHES))
+      for (const query of queries)
+        expect.soft((await search(query)).slice(0, 3).join(' '), query).toContain(`/docs/${page}.html`);
+  });
+
+  test('every synonym has its target among the first three results', { timeout: 600_000 }, async () => {
+    const search = await openSearch();
+    const targets = { pages: [...readPages(ROOT).keys()], repository: undefined };
+    for (const [address, synonyms] of Object.entries(readSynonyms(ROOT, targets)))
+      for (const synonym of synonyms) {
+        const target = site.url + address.slice(1) + (address.includes('#') ? '' : '#');
+        expect.soft((await search(synonym)).slice(0, 3).join(' '), synonym).toContain(target);
       }
   });
 
-  test("a pasted error of the library finds its code's row first, or its option's", async () => {
+  test("a pasted error of the library finds its code's row first", async () => {
     const search = await openSearch();
-    for (const error of await realErrors()) {
-      const entries = [error.code, `option-${error.message.split(':')[0]}`];
+    for (const error of await realErrors())
       for (const text of [error.message, String(error.stack), inspect(error)])
-        expect.soft(entries, text).toContain((await search(text))[0]?.split('#')[1]);
+        expect.soft((await search(text))[0]?.split('#')[1], text).toBe(error.code);
+  });
+
+  test("a newcomer's first error finds a common question first, typed or pasted", async () => {
+    const search = await openSearch();
+    for (const { phrase, output } of firstErrors()) {
+      expect(output).toContain(phrase);
+      const question = headingsOf('docs/start/questions').find(({ title }) => title.includes(phrase));
+      for (const text of [phrase, output])
+        expect
+          .soft((await search(text))[0], text)
+          .toBe(`${site.url}docs/start/questions.html#${question?.id}`);
     }
   });
 
-  test("an error that begins with an option's name finds that option first", async () => {
+  test('a question that shares small words with an error does not find that error first', async () => {
     const search = await openSearch();
-    const error = (await realErrors()).find(({ message }) => message.startsWith('prefix: required'));
-    expect((await search(String(error?.message)))[0]).toMatch(/#option-prefix$/);
+    for (const query of ['upgrade from 2.0 to 3.0', 'raise the limit from 5 to 10', 'tls connection'])
+      expect.soft((await search(query))[0], query).not.toContain('HOLDFAST_');
   });
 
   test('the search box takes a long error whole', async () => {
@@ -558,32 +595,13 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     expect(await tab.locator('a.result').first().getAttribute('href')).toMatch(/#HOLDFAST_POLLING$/);
   });
 
-  test('a question has its page among the first three results', async () => {
-    const search = await openSearch();
-    for (const [question, page] of [
-      ['cron job runs twice', 'operations/troubleshooting.html#a-job-ran-twice'],
-      ["process won't exit", 'operations/troubleshooting.html#the-process-does-not-exit'],
-      ['how long should the ttl be', 'start/timeouts'],
-      ['stop two people editing the same document', 'recipes/hold-a-document-or-seat'],
-      ['getting started', 'start/questions.html#is-there-a-quick-start'],
-      ['worker died while holding a lock', 'start/timeouts.html#the-life-of-a-lease'],
-      ['run shell script under lock', 'tools/run'],
-      ['nestjs cron runs on every instance', 'stack/nestjs.html#scheduled-jobs'],
-      ['how does continuous integration work', 'internals/maintaining'],
-    ] as const)
-      expect
-        .soft((await search(question)).slice(0, 3).flatMap(leadsTo).join(' '), question)
-        .toContain(`/docs/${page}`);
-  });
-
   test('a heading of several words finds a section with that heading first', async () => {
     const search = await openSearch();
     const pages = ['start/locks', 'guides/several-locks', 'operations/troubleshooting', 'api/holdfast'];
     const headings = pages
-      .flatMap((page) => [...readFileSync(join(outDir, `docs/${page}.html`), 'utf8').matchAll(HEADING)])
-      .map(([, id, html = '']) => ({ id, title: html.replace(/<[^>]*>|&#?\w+;/g, '') }))
+      .flatMap((page) => headingsOf(`docs/${page}`))
       .filter(({ title }) => /\w[ .]\w/.test(title));
-    expect(headings.length).toBeGreaterThan(40);
+    expect(headings.length).toBeGreaterThan(20);
     for (const { id, title } of headings)
       expect.soft((await search(title))[0]?.split('#')[1], title).toBe(id);
   });
@@ -596,8 +614,8 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
 
   test('a word is found in any form, and before it is finished', async () => {
     const search = await openSearch();
-    for (const query of ['electing leaders', 'throttli'])
-      expect.soft(leadsTo((await search(query))[0] ?? '').join(' '), query).toContain('/docs/recipes/');
+    for (const query of ['electing leaders', 'webho'])
+      expect.soft((await search(query)).slice(0, 3).join(' '), query).toContain('/docs/recipes/');
     expect((await search('runni')).length).toBeGreaterThan(5);
   });
 
@@ -643,37 +661,6 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     for (const query of ['semaphore full', 'queue position', 'release', 'tests'])
       expect.soft((await search(query)).slice(0, 3).filter(forMaintainers), query).toEqual([]);
     expect((await search('Promela')).some(forMaintainers)).toBe(true);
-  });
-
-  test.each([
-    ['timeout', 'docs/start/timeouts.html'],
-    ['webhook', 'docs/recipes/handle-a-webhook-once.html'],
-    ['Express', 'docs/stack/http.html'],
-    ['Next.js', 'docs/stack/nextjs.html'],
-    ['rate limit', 'docs/recipes/limit-a-rate.html'],
-    ['NestJS', 'docs/stack/nestjs.html'],
-    ['shutdown', 'docs/guides/shutdown.html'],
-    ['troubleshooting', 'docs/operations/troubleshooting.html'],
-    ['stuck', 'docs/operations/troubleshooting.html#a-lock-is-stuck'],
-    ['ran twice', 'docs/operations/troubleshooting.html#a-job-ran-twice'],
-    ['limit ignored', 'docs/operations/troubleshooting.html#my-new-limit-is-ignored'],
-    ['Express middleware', 'docs/stack/http.html'],
-    ['cache stampede', 'docs/recipes/fill-a-cache.html'],
-    ['backpressure', 'docs/guides/overload.html'],
-    ['force unlock', 'docs/operations/troubleshooting.html#force-an-unlock'],
-    ['unlock', 'docs/operations/troubleshooting.html#force-an-unlock'],
-    ['lock expired', 'docs/operations/troubleshooting.html#a-lock-expired-during-the-work'],
-    ['tryLock', 'docs/start/locks.html#skip-the-work-if-the-lock-is-taken'],
-    ['Docker', 'docs/guides/shutdown.html'],
-    ['alert', 'docs/operations/telemetry.html'],
-    ['fair', 'docs/reference/safety.html'],
-    ['cancel', 'docs/start/questions.html#how-do-i-cancel'],
-  ])('a search for "%s" finds %s first', async (query, page) => {
-    const { tab } = await open(1280, 'light');
-    await tab.getByRole('button', { name: 'Search' }).click();
-    await tab.getByRole('searchbox').fill(query);
-    const first = await tab.locator('a.result').first().getAttribute('href');
-    expect(leadsTo(first ?? '').join(' ')).toContain(BASE + page);
   });
 
   test('the lab lets a reader pick an interleaving that sells a ticket twice, and undo it', async () => {

@@ -1,7 +1,7 @@
 /** The VitePress configuration. src/build.ts supplies the parts that depend on the pages. */
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
-import type { ConfigData } from '../src/build.ts';
+import type { SiteData } from '../src/build.ts';
 import {
   anchorCodes,
   anchorOptions,
@@ -15,7 +15,7 @@ import {
 import { search } from './search.ts';
 import { STYLE } from './style.ts';
 
-export function siteConfig(data: ConfigData) {
+export function siteConfig(data: SiteData) {
   const { version, base, outDir, sidebar, lab, targets } = data;
   return defineConfig({
     title: 'Holdfast',
