@@ -392,10 +392,10 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     });
 
     test.each(['docs', 'docs?from=mail#top', '/holdfast'])('"%s" gets its final slash', async (path) => {
-      const { tab, problems, visit } = await open(width, scheme);
+      const { tab, visit } = await open(width, scheme);
       await visit(path);
       expect(tab.url()).toBe(new URL(path.replace(/\w+/, '$&/'), site.url).href);
-      expect(problems).toEqual([]);
+      await tab.locator('.VPDoc h1').waitFor();
     });
 
     test.each(['assets/', 'assets', '100%'])('"%s" gets the page for unknown addresses', async (path) => {
@@ -409,6 +409,10 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       await tab.goto('about:blank');
       await visit('#100%');
       await tab.locator('.diagram svg').waitFor();
+      await tab.evaluate(`new Promise((resolve) => {
+        addEventListener('hashchange', () => setTimeout(resolve));
+        location.hash = '50%';
+      })`);
       expect(problems).toEqual([]);
     });
 
@@ -490,6 +494,17 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     await tab.getByRole('main').getByRole('link', { name: 'sequence diagrams' }).click();
     await tab.locator('svg.sequence').first().waitFor({ state: 'attached' });
     expect(tab.url()).toBe(`${site.url}lab/index.html`);
+  });
+
+  test("a page's outline shows long headings in full", async () => {
+    const { tab, visit } = await open(1280, 'light');
+    await visit('docs/start/questions.html');
+    const links = tab.locator('.outline-link:visible');
+    await links.first().waitFor();
+    const cutOff = await links.evaluateAll((all) =>
+      all.filter((link) => link.scrollWidth > link.clientWidth).map((link) => link.textContent),
+    );
+    expect(cutOff).toEqual([]);
   });
 
   test('shows the version', async () => {

@@ -3,12 +3,15 @@
 import { nextTick } from 'vue';
 
 /** `:target` would miss the addresses that the router sets. */
-export function linkTarget(): HTMLElement | null {
+export const linkTarget = (): HTMLElement | null =>
+  document.getElementById(decodeURIComponent(location.hash.slice(1)));
+
+/** An anchor such as `#100%` cannot be decoded, which would make `linkTarget` and VitePress's outline throw. */
+export function dropMalformedAnchor(): void {
   try {
-    return document.getElementById(decodeURIComponent(location.hash.slice(1)));
+    linkTarget();
   } catch {
-    // An anchor such as `#100%` cannot be decoded, so it names nothing.
-    return null;
+    history.replaceState(history.state, '', location.pathname + location.search);
   }
 }
 

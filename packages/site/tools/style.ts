@@ -71,7 +71,12 @@ const FOCUS = `
 const CHARTS = `
   .dark .vp-doc img[src$=".svg"] { filter: invert(0.9) hue-rotate(180deg) }`;
 
+/** The theme cuts a heading off after a few words, which makes all questions look alike. */
+const OUTLINE = `
+  #app .outline-link { white-space: normal; overflow-wrap: anywhere; line-height: 20px; padding-block: 6px }`;
+
 const NOT_FOUND = `
   .not-found { max-width: 688px; margin: auto; padding: 64px 24px }`;
 
-export const STYLE = CODE + COPY + INLINE_CODE + TABLES + DIAGRAMS + TARGETS + FOCUS + CHARTS + NOT_FOUND;
+export const STYLE =
+  CODE + COPY + INLINE_CODE + TABLES + DIAGRAMS + TARGETS + FOCUS + CHARTS + OUTLINE + NOT_FOUND;

@@ -4,6 +4,7 @@ import { inBrowser, type Theme } from 'vitepress';
 import DefaultTheme from 'vitepress/theme';
 import { h } from 'vue';
 import { keepFocus } from './focus.ts';
+import { dropMalformedAnchor } from './link-target.ts';
 import { MermaidDiagram } from './mermaid-diagram.ts';
 import { NotFound } from './not-found.ts';
 
@@ -13,6 +14,8 @@ export default {
   enhanceApp({ app, router }) {
     app.component('MermaidDiagram', MermaidDiagram);
     if (!inBrowser) return;
+    dropMalformedAnchor();
+    addEventListener('popstate', dropMalformedAnchor);
     keepFocus(router);
     // The search box would cut a pasted error off after 64 characters.
     addEventListener('focusin', () =>
