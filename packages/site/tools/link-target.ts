@@ -6,6 +6,15 @@ import { nextTick } from 'vue';
 export const linkTarget = (): HTMLElement | null =>
   document.getElementById(decodeURIComponent(location.hash.slice(1)));
 
+/** An anchor such as `#100%` cannot be decoded, which would make `linkTarget` and VitePress's outline throw. */
+export function dropMalformedAnchor(): void {
+  try {
+    linkTarget();
+  } catch {
+    history.replaceState(history.state, '', location.pathname + location.search);
+  }
+}
+
 /** Makes a change to the page's height, and scrolls so that a target on the screen does not move. */
 export async function keepingTargetInPlace(change: () => void): Promise<void> {
   // The router scrolls in the next frame, to a position that it has already measured.
