@@ -5,9 +5,10 @@
 import type { AdminSession } from '../connect/session.ts';
 import { visible } from '../format/printable.ts';
 import { suggest } from '../format/suggest.ts';
-import { escapeGlob, keyPattern } from '../internal.ts';
+import { escapeGlob, type Kind, keyPattern } from '../internal.ts';
 import { type InspectedEntry, isIdle, lookUp } from './entry.ts';
 import { findAll } from './overview.ts';
+import { kindOf } from './scan.ts';
 
 export interface Elsewhere {
   /** Each is named by its whole key. */
@@ -16,26 +17,40 @@ export interface Elsewhere {
   readonly complete: boolean;
 }
 
-const BOUNDS = { maxKeys: 10_000, withinMs: 2_000 };
+const MAX_KEYS = 10_000;
+const WITHIN_MS = 2_000;
 const MAX_INSPECTED = 10;
+
+interface Search {
+  /** Leaves out the other kinds. */
+  readonly kind?: Kind;
+  readonly withinMs?: number | undefined;
+}
 
 /** The keys that end in a colon and a name that matches the glob pattern. */
 async function matches(
   session: AdminSession,
   pattern: string,
+  { kind, withinMs = WITHIN_MS }: Search = {},
 ): Promise<{ keys: string[]; complete: boolean }> {
   if (session.prefix !== '' || pattern.startsWith('*')) return { keys: [], complete: true };
   try {
-    const { found, cut, unreachable } = await findAll(session, `*:${keyPattern(pattern, '')}`, BOUNDS);
-    return { keys: found.map(({ name }) => name), complete: cut === undefined && unreachable === undefined };
+    const bounds = { maxKeys: MAX_KEYS, withinMs };
+    const { found, cut, unreachable } = await findAll(session, `*:${keyPattern(pattern, '')}`, bounds);
+    const wanted = found.filter((one) => kind === undefined || kindOf(one) === kind);
+    return { keys: wanted.map(({ name }) => name), complete: cut === undefined && unreachable === undefined };
   } catch {
     return { keys: [], complete: false };
   }
 }
 
 /** The locks that applications with a prefix know by exactly this name. */
-export async function nameElsewhere(session: AdminSession, name: string): Promise<Elsewhere> {
-  const { keys, complete } = await matches(session, escapeGlob(name));
+export async function nameElsewhere(
+  session: AdminSession,
+  name: string,
+  search?: Search,
+): Promise<Elsewhere> {
+  const { keys, complete } = await matches(session, escapeGlob(name), search);
   const reads = keys.slice(0, MAX_INSPECTED).map((key) => lookUp(session, key).catch(() => undefined));
   const all = (await Promise.all(reads)).filter((one) => one !== undefined);
   // Nothing on the server tells the prefix of an idle semaphore.

@@ -32,6 +32,10 @@ export interface Found {
   readonly queued?: boolean;
 }
 
+export function kindOf({ kind }: Pick<Found, 'kind'>): Kind {
+  return kind === 'slots' ? 'semaphore' : kind;
+}
+
 export interface Scan {
   readonly found: readonly Found[];
   readonly looked: number;
