@@ -7,7 +7,7 @@ import { EXIT } from '../format/exit.ts';
 import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
 import { type Entry, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
-import { type Bounds, type Found, type Scan, scanLocks } from './scan.ts';
+import { type Bounds, type Found, kindOf, type Scan, scanLocks } from './scan.ts';
 
 export interface Overview extends Omit<Scan, 'found'> {
   readonly entries: readonly Entry[];
@@ -125,11 +125,12 @@ export function longestQueueFirst(a: Entry, b: Entry): number {
   );
 }
 
-/** Highest for an overload; then waiters, a missed renewal, held, cooling down or unknown, and idle. */
+/** Highest for an overload; then waiters, a missed renewal, an operator's limit, held, reserved and idle. */
 function urgency(entry: Entry): number {
-  if (entry.overloaded) return 5;
-  if (entry.queueLength) return 4;
-  if (entry.holders.some(({ missedRenewalMs }) => missedRenewalMs !== undefined)) return 3;
+  if (entry.overloaded) return 6;
+  if (entry.queueLength) return 5;
+  if (entry.holders.some(({ missedRenewalMs }) => missedRenewalMs !== undefined)) return 4;
+  if (entry.operatorLimit) return 3;
   if (entry.holders.length > 0) return 2;
   return isIdle(entry) ? 0 : 1;
 }
@@ -142,7 +143,7 @@ async function inspectEntry(
   if (kind === 'slots' && !session.quorum)
     return placeholderEntry(name, kind, 'stored on a quorum; inspect it with --quorum');
   try {
-    return (await lookUp(session, name, INSPECT[kind === 'slots' ? 'semaphore' : kind])).state;
+    return (await lookUp(session, name, INSPECT[kindOf({ kind })])).state;
   } catch (error) {
     // The key changed type after the scan, the server failed, or the user lacks a permission.
     const failure = toFailure(error);

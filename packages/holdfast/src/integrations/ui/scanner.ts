@@ -4,7 +4,8 @@
  *
  * The first pass returns every key. Later passes return only sorted sets, which leaves a cache's values alone
  * and still finds everything new: semaphores and read-write locks are sorted sets, and so is the fence key
- * that exists for at least 15 minutes after each grant of a lock.
+ * that exists for at least 15 minutes after each grant of a lock. Only the semaphores of a quorum are hashes,
+ * so on a quorum's node, every pass returns every key.
  */
 import { keyPattern } from '../../admin/keyspace.ts';
 import type { KeyRules } from '../../protocol/keys.ts';
@@ -15,8 +16,8 @@ export interface ScanResult {
   readonly keys: readonly string[];
   /** Whether this call covered the whole keyspace. */
   readonly complete: boolean;
-  /** Whether keys of all types are included. */
-  readonly unfiltered: boolean;
+  /** Whether keys are included that later passes leave out. */
+  readonly isOneOff: boolean;
 }
 
 const SCAN_COUNT = 1_000;
@@ -35,6 +36,8 @@ export class Scanner {
   private startedAt = -Infinity;
   /** Whether the current pass returns keys of all types. It is decided when the pass begins. */
   private unfiltered = true;
+  /** Set once a pass has found the shared fence of a quorum's node. */
+  private isQuorumNode = false;
 
   constructor(private readonly rules: KeyRules) {}
 
@@ -43,21 +46,23 @@ export class Scanner {
     const { prefix, clientPrefix } = this.rules;
     const fromStart = this.cursor === '0';
     if (fromStart) {
-      this.unfiltered = performance.now() - this.startedAt > MAX_GAP_MS;
+      this.unfiltered = this.isQuorumNode || performance.now() - this.startedAt > MAX_GAP_MS;
       this.startedAt = performance.now();
     }
     const { unfiltered } = this;
+    const isOneOff = unfiltered && !this.isQuorumNode;
     const filter = ['MATCH', keyPattern('*', clientPrefix + prefix), ...(unfiltered ? [] : ['TYPE', 'zset'])];
     const keys: string[] = [];
     for (let scanned = 0; scanned < maxKeys; scanned += SCAN_COUNT) {
       const tail = [this.cursor, ...filter, 'COUNT', String(SCAN_COUNT)];
       const [cursor, page] = (await node.send({ name: 'SCAN', keys: [], tail })) as [unknown, unknown[]];
       for (const key of page) keys.push(String(key).slice(clientPrefix.length));
+      this.isQuorumNode ||= page.some((key) => String(key).endsWith('holdfast:fences'));
       this.cursor = String(cursor);
       if (this.cursor !== '0') continue;
       this.passMs = performance.now() - this.startedAt;
-      return { keys, complete: fromStart, unfiltered };
+      return { keys, complete: fromStart, isOneOff };
     }
-    return { keys, complete: false, unfiltered };
+    return { keys, complete: false, isOneOff };
   }
 }

@@ -1,0 +1,123 @@
+/** An operator's limit reaches the semaphore that was meant, and stays visible. */
+import { stripVTControlCharacters } from 'node:util';
+import { Holdfast } from 'holdfast';
+import { Redis } from 'ioredis';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { startCluster, startServer } from '../../testkit/src/index.ts';
+import { type Entry, placeholderEntry } from '../src/inspect/entry.ts';
+import { screen } from '../src/top/screen.ts';
+import { START } from '../src/top/state.ts';
+import { run } from './support/cli.ts';
+import { instanceIn, urlOf } from './support/cluster.ts';
+
+async function onServers(count: number) {
+  const servers = await Promise.all(Array.from({ length: count }, () => startServer()));
+  const clients = servers.map(({ url }) => new Redis(url));
+  const instances: Holdfast[] = [];
+  onTestFinished(async () => {
+    await Promise.all(instances.map((one) => one.close()));
+    for (const client of clients) client.disconnect();
+    await Promise.all(servers.map((server) => server.shutdown()));
+  });
+  const urls = servers.map(({ url }) => url).join();
+  return {
+    cli: (...args: string[]) => run(urls, count > 1 ? [...args, '--quorum', urls] : args),
+    app(prefix: string | false) {
+      const holdfast = new Holdfast(clients, { prefix, ttlMs: 600_000, commandTimeoutMs: 60_000 });
+      instances.push(holdfast);
+      return holdfast;
+    },
+  };
+}
+
+async function inCluster() {
+  const cluster = await startCluster({ replicasPerMaster: 0 });
+  onTestFinished(() => cluster.shutdown());
+  return {
+    cli: (...args: string[]) => run(urlOf(cluster), args),
+    app: (prefix: string | false) => instanceIn(cluster, { prefix, commandTimeoutMs: 60_000 }),
+  };
+}
+
+const suggestedIn = (stderr: string) => /"holdfast ([^"]+)"/.exec(stderr)?.[1]?.split(' ') ?? [];
+
+describe.each([
+  { store: 'one server', start: () => onServers(1), tags: [] },
+  { store: 'a Cluster', start: inCluster, tags: ['extended'] },
+  { store: 'a quorum', start: () => onServers(3), tags: ['extended'] },
+])('on $store', ({ start, tags }) => {
+  test('limit refuses a name without its prefix, and ls and top show the limit while idle', {
+    tags,
+  }, async () => {
+    const { cli, app } = await start();
+    const holdfast = app('lock');
+    const vendor = holdfast.semaphore('vendor', { limit: 5 });
+    await vendor.use(() => {});
+    await holdfast.semaphore('other', { limit: 5 }).use(() => {});
+    const refused = await cli('limit', 'vendor', '2');
+    expect(refused).toMatchObject({ code: 64, stdout: '' });
+    expect((await cli('ls', '--names')).stdout).toBe('lock:other\nlock:vendor\n');
+    expect((await cli(...suggestedIn(refused.stderr))).code).toBe(0);
+    expect((await vendor.inspect()).operatorLimit?.limit).toBe(2);
+
+    const [ls, top] = await Promise.all([cli('ls', '--prefix', 'lock'), cli('top', '--once')]);
+    expect(ls.stdout).toMatch(/TOKEN +LIMIT\nvendor +semaphore +0\/2 .* 2 by OPERATOR [\d.]+ m?s ago\n$/);
+    expect(top.stdout).toMatch(/^lock:vendor .* 2 by OPERATOR .* ago\nlock:other .* -$/m);
+
+    const kept = await cli('limit', 'vendor', '--remove');
+    expect(kept.code).toBe(64);
+    expect((await cli(...suggestedIn(kept.stderr))).code).toBe(0);
+    expect((await cli('ls', '--all')).stdout).not.toMatch(/LIMIT|OPERATOR/);
+  });
+});
+
+describe('without --prefix, limit', { tags: ['extended'] }, () => {
+  test('is not refused because of locks with that name', async () => {
+    const { cli, app } = await onServers(1);
+    await app('lock').lock('exports').acquire();
+    expect((await cli('limit', 'exports', '2')).code).toBe(0);
+    expect((await app(false).semaphore('exports').inspect()).limit).toBe(2);
+  });
+
+  test('finds the semaphore among many locks with that name', async () => {
+    const { cli, app } = await onServers(1);
+    for (let i = 0; i < 12; i++) await app(`a${i}`).lock('exports').acquire();
+    await app('z').semaphore('exports', { limit: 5 }).acquire();
+    expect((await cli('limit', 'exports', '2')).stderr).toContain('"holdfast limit exports 2 --prefix z"');
+  });
+
+  test('changes a semaphore that exists with and without a prefix, and names the other', async () => {
+    const { cli, app } = await onServers(1);
+    for (const prefix of ['lock', false] as const)
+      await app(prefix)
+        .semaphore('api', { limit: 5 })
+        .use(() => {});
+    for (const permits of ['2', '3'])
+      expect(await cli('limit', 'api', permits)).toMatchObject({
+        code: 0,
+        stderr: expect.stringContaining('--prefix lock'),
+      });
+  });
+
+  test('does not take an earlier limit that reached nobody for the semaphore, but can remove it', async () => {
+    const { cli, app } = await onServers(1);
+    expect((await cli('limit', 'api', '2')).code).toBe(0);
+    await app('lock').semaphore('api', { limit: 5 }).acquire();
+    expect((await cli('limit', 'api', '1')).code).toBe(64);
+    expect((await cli('limit', 'api', '--remove')).stdout).toContain("operator's limit of 2 removed");
+  });
+});
+
+test("at 80 columns, the live view counts an operator's limit, and keeps its age", () => {
+  const entry: Entry = {
+    ...placeholderEntry('billing:vendor:payments:europe', 'semaphore', 'cooling down, available in 59 min'),
+    held: 100,
+    limit: 100,
+    queueLength: 3,
+    operatorLimit: { limit: 100, setAgoMs: 6_000_000, overrides: 500 },
+  };
+  const snapshot = { entries: [entry], looked: 1, cut: undefined, denied: 0 };
+  const lines = screen(snapshot, START, { columns: 80, rows: 24 }).map(stripVTControlCharacters);
+  expect(lines[0]).toContain("1 with an operator's limit");
+  expect(lines[3]).toMatch(/ 3 +100 by OPERATOR 100 min ago$/);
+});

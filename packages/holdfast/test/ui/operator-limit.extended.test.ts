@@ -1,0 +1,50 @@
+/** The dashboard's list keeps an operator's limit in view, also while nobody uses the semaphore. */
+import { Cluster, Redis } from 'ioredis';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { hasBrowser } from '../../../testkit/src/browser.ts';
+import { startCluster, startServer } from '../../../testkit/src/index.ts';
+import { namesIn, PATIENTLY, type Scene, scenes } from './support/scene.ts';
+
+async function cluster(): Promise<object[]> {
+  const servers = await startCluster({ replicasPerMaster: 0 });
+  onTestFinished(() => servers.shutdown());
+  const client = new Cluster([{ host: '127.0.0.1', port: servers.ports[0] ?? 0 }]);
+  onTestFinished(() => client.disconnect());
+  return [client];
+}
+
+async function quorum({ redis }: Scene): Promise<object[]> {
+  const servers = await Promise.all([startServer(), startServer()]);
+  const clients = servers.map(({ url }) => new Redis(url));
+  onTestFinished(async () => {
+    for (const client of clients) client.disconnect();
+    await Promise.all(servers.map((server) => server.shutdown()));
+  });
+  return [redis, ...clients];
+}
+
+describe.skipIf(!hasBrowser("an operator's limit"))('in a browser', () => {
+  const start = scenes();
+
+  test.each([
+    ['one server', async ({ redis }: Scene) => [redis], '0 of 2', 'set by an operator'],
+    ['a Cluster', cluster, '0 of 2', 'set by an operator'],
+    ["a quorum's node", quorum, '? of 2', 'with --quorum'],
+  ])('on %s, an idle semaphore is listed until its limit is removed', async (_, connect, usage, detail) => {
+    const scene = await start();
+    const clients = await connect(scene);
+    const app = scene.process('app', {}, clients);
+    const tab = await scene.open({ client: clients[0] as object });
+    await tab.locator('[data-state=live]').waitFor();
+    const vendor = app.semaphore('vendor', { limit: 5 });
+    for (const semaphore of [vendor, app.semaphore('other', { limit: 5 })]) await semaphore.use(() => {});
+    await vendor.setLimit(2);
+    await tab.getByText(/^operator's limit of 2, set [\d.]+ s ago$/).click();
+    expect(await namesIn(tab)).toEqual(['vendor']);
+    expect(await tab.locator('.row .kind').textContent()).toBe(usage);
+    expect(await tab.locator('.of-all b').textContent()).toBe('0');
+    await tab.locator('.lock').getByText(detail).waitFor();
+    await vendor.removeLimit();
+    await expect.poll(() => namesIn(tab), PATIENTLY).toEqual([]);
+  });
+});
