@@ -12,7 +12,13 @@ import { type AuditEntry, appendAuditLog, type Location, readAuditLog } from '..
 
 const REQUIREMENT = 'requires XADD on holdfast:trace';
 
-export interface ForcedRelease {
+export interface ForcedReleases {
+  readonly entries: readonly ForcedRelease[];
+  /** Says that older ones are missing, if they may be. */
+  readonly gap?: string | undefined;
+}
+
+interface ForcedRelease {
   /** By the server's clock, ISO 8601. */
   readonly at: string;
   readonly name: string;
@@ -44,13 +50,14 @@ export async function readForcedReleases(
   { connections, proxied }: AdminSession,
   name: string,
   locations: readonly Location[],
-): Promise<ForcedRelease[]> {
-  if (proxied) return [];
-  for (const { client } of connections) {
-    const entries = await readAuditLog(sender(client), locations);
-    if (entries.length > 0) return entries.map((entry) => toForcedRelease({ ...entry, name }));
+): Promise<ForcedReleases> {
+  let last: ForcedReleases = { entries: [] };
+  for (const { client } of proxied ? [] : connections) {
+    const { entries, gap = last.gap } = await readAuditLog(sender(client), locations);
+    last = { entries: entries.map((entry) => toForcedRelease({ ...entry, name })), gap };
+    if (entries.length > 0) break;
   }
-  return [];
+  return last;
 }
 
 function toForcedRelease({ atMs, name, outcome, holder, token, by }: AuditEntry): ForcedRelease {

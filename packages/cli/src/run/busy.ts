@@ -1,12 +1,11 @@
 /** Describes the current holder for the messages that `run` prints if the lock is busy. */
-import type { ProcessCard } from 'holdfast';
 import { sender } from '../connect/sender.ts';
 import { onEachServer, type Session } from '../connect/session.ts';
 import { formatDuration } from '../format/duration.ts';
 import { visible } from '../format/printable.ts';
 import { note } from '../format/report.ts';
 import { type Entry, type Holder, INSPECT, oldestHolder, withAliveKeys } from '../inspect/entry.ts';
-import { type Location, readReservedBy } from '../internal.ts';
+import { formatProcess, type Location, readReservedBy } from '../internal.ts';
 
 /** Shorter waits are not reported. */
 const LONG_MS = 1_000;
@@ -90,10 +89,4 @@ export function cooldownText(freeAgainInMs: number | undefined): string | undefi
   return freeAgainInMs === undefined
     ? undefined
     : `cooling down, available in ${formatDuration(freeAgainInMs)}`;
-}
-
-/** `host/123 (label)`, or the client ID if the process info has expired. */
-export function formatProcess({ host, pid, label, clientId }: ProcessCard): string {
-  const who = host === undefined ? clientId : `${host}/${pid ?? '?'}`;
-  return label === undefined ? who : `${who} (${label})`;
 }

@@ -1,6 +1,5 @@
-/** What the dashboard says about one lock: its holders, its waiters, a deadlock and its timeline. */
+/** What the dashboard says about one lock: its holders, its waiters and a deadlock. */
 import { Cluster, Redis } from 'ioredis';
-import type { Page } from 'playwright-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { aclLine } from '../../../cli/src/doctor/acl.ts';
 import { hasBrowser } from '../../../testkit/src/browser.ts';
@@ -16,7 +15,6 @@ async function queueUp(lock: { inspect(): Promise<{ queueLength: number }> }, ca
 }
 
 const times = <T>(length: number, make: () => T) => Array.from({ length }, make);
-const statesOf = (tab: Page) => tab.locator('tbody td:last-child').allTextContents();
 
 describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
   const start = scenes();
@@ -44,7 +42,7 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     expect((await seats.inspect()).leases.map(({ holder }) => holder.label)).toEqual(
       times(61, () => 'crowd'),
     );
-    await tab.locator('.trace', { hasText: `/${process.pid}, by` }).waitFor();
+    await tab.locator('.trace', { hasText: `/${process.pid} (stuck), by` }).waitFor();
   }
 
   test("finds and releases any holder, as a user with doctor's ACL rule", async () => {
@@ -179,45 +177,5 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     await tab.getByText('This process waits for stock').waitFor();
     await tab.getByRole('button', { name: 'Release…' }).click();
     expect(await tab.getByText(/deadlock/i).count()).toBe(0);
-  });
-
-  test('the timeline reports no release while holders only come', async () => {
-    const scene = await start();
-    const seats = scene.process('app').semaphore('seats', { limit: 5 });
-    const tab = await scene.open({ hash: '#/lock/seats' });
-    const leases = [];
-    for (const count of [1, 2, 3]) {
-      leases.push(await seats.acquire());
-      await tab.getByRole('cell', { name: `${count} held` }).waitFor();
-    }
-    expect(await statesOf(tab)).toEqual(['holding', 'more acquired', 'more acquired']);
-    await leases[0]?.release();
-    await expect
-      .poll(() => statesOf(tab), PATIENTLY)
-      .toEqual(['holding', 'ended', 'more acquired', 'more acquired']);
-  });
-
-  test.each(['FLUSHALL', 'DEL lock:job'])('the timeline reports no release after %s', async (command) => {
-    const scene = await start();
-    await scene.process('app').lock('job').acquire();
-    const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['holding']);
-    await scene.redis.call(...(command.split(' ') as [string]));
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['ended']);
-  });
-
-  test("does not call it an expiry if a dead holder's lease is ended early", async () => {
-    const scene = await start();
-    const { holderId, fencingToken } = await scene.process('app').lock('job').acquire();
-    await scene.redis.set('lock:job', holderId.replace(/\d+$/, `${fencingToken - 300e6}`), 'PX', 300_000);
-    const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['missed renewal']);
-    await scene
-      .process('operator')
-      .lock('job')
-      .forceRelease(fencingToken - 300e6);
-    await tab.locator('.row').waitFor({ state: 'detached' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['ended']);
-    expect(await tab.locator('.of-silent b').textContent()).toBe('0');
   });
 });

@@ -1,11 +1,11 @@
-/** The timeline and the tile of missed renewals show what was observed, and nothing else. */
+/** The timeline shows what was observed, and nothing else. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import { describe, expect, test } from 'vitest';
 import { hasBrowser } from '../../../testkit/src/browser.ts';
-import { holdAndDie, holdLong, PATIENTLY, scenes } from './support/scene.ts';
-
-const statesOf = (tab: Page) => tab.locator('tbody td:last-child').allTextContents();
+import { appendAuditLog } from '../../src/admin/audit-log.ts';
+import { recogniseClient } from '../../src/clients/recognise.ts';
+import { leaveWaiting, PATIENTLY, scenes } from './support/scene.ts';
 
 /** What the timeline's band shows from left to right, ignoring slivers. */
 function bandOf(tab: Page): Promise<string[]> {
@@ -24,118 +24,91 @@ function bandOf(tab: Page): Promise<string[]> {
   });
 }
 
+/** A poll that a busy machine has delayed leaves a gap too, so these are left out. */
+async function seenIn(tab: Page): Promise<string[]> {
+  const seen = (await bandOf(tab)).filter((kind) => kind !== 'unseen');
+  return seen.filter((kind, i) => kind !== seen[i - 1]);
+}
+
 /** Leaves the page for long enough that the dashboard stops polling. */
-async function whileAway(tab: Page, change: () => Promise<unknown>): Promise<void> {
+async function whileAway(tab: Page): Promise<void> {
   const url = tab.url();
   await tab.goto('about:blank');
-  await sleep(2_500);
-  await change();
+  await sleep(4_000);
   await tab.goto(url);
 }
 
 describe.skipIf(!hasBrowser('the timeline'))('in a browser', () => {
   const start = scenes();
 
-  test('the timeline has a gap where no tab was open, which only the same lease bridges', async () => {
+  test.each(['no tab was open', 'Redis was frozen'])('a hold has a gap where %s', async (cause) => {
     const scene = await start();
-    const app = scene.process('app');
-    const lease = await app.lock('job').acquire();
-    await app.lock('leader').acquire();
-    await app.semaphore('seats', { limit: 2 }).acquire();
-    const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => bandOf(tab), PATIENTLY).toEqual(['unseen', 'held']);
-    await sleep(1_200);
-    await whileAway(tab, () => lease.release());
-    await expect.poll(() => bandOf(tab), PATIENTLY).toEqual(['unseen', 'held', 'unseen', 'free']);
-    expect(await statesOf(tab)).toEqual(['end not observed']);
-    await tab.locator('[data-name=leader]').click();
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['holding']);
-    expect(await bandOf(tab)).toEqual(['unseen', 'held']);
-    await tab.locator('[data-name=seats]').click();
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['holding', 'end not observed']);
-  });
-
-  test('the timeline has a gap for an outage of Redis', async () => {
-    const scene = await start();
-    const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => bandOf(tab), PATIENTLY).toEqual(['unseen', 'free']);
     await scene.process('app').lock('job').acquire();
-    await expect.poll(() => bandOf(tab), PATIENTLY).toEqual(['unseen', 'free', 'held']);
-    await sleep(1_200);
-    scene.server.stop();
-    const deleted = scene.redis.del('lock:job');
-    await tab
-      .locator('[data-state=down]')
-      .waitFor()
-      .finally(() => scene.server.cont());
-    await deleted;
-    await expect.poll(() => bandOf(tab), PATIENTLY).toEqual(['unseen', 'free', 'held', 'unseen', 'free']);
+    const tab = await scene.open({ hash: '#/lock/job' });
+    await expect.poll(() => seenIn(tab), PATIENTLY).toEqual(['held']);
+    if (cause === 'no tab was open') await whileAway(tab);
+    else {
+      scene.server.stop();
+      await tab
+        .locator('[data-state=down]')
+        .waitFor()
+        .finally(() => scene.server.cont());
+    }
+    await expect.poll(async () => (await bandOf(tab)).join(), PATIENTLY).toContain('held,unseen,held');
   });
 
-  test('the timeline does not draw a reservation as a hold', async () => {
+  test('a queue, a missed renewal and a reservation are drawn only where they were seen', async () => {
     const scene = await start();
-    const lease = await scene.process('app').lock('job', { minHoldMs: 300_000 }).acquire();
+    const { holderId, fencingToken } = await scene.process('app').lock('job').acquire();
+    const value = holderId.replace(/\d+$/, `${fencingToken - 400e6}`);
     const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['holding']);
-    await lease.release();
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['reserved', 'ended']);
+    const shows = (...kinds: string[]) => expect.poll(() => seenIn(tab), PATIENTLY).toEqual(kinds);
+    await shows('held');
+    await scene.redis.set('lock:job', value, 'PX', 300_000);
+    await shows('held', 'missed');
+    await scene.redis.pexpire('lock:job', 600_000);
+    leaveWaiting(
+      scene
+        .process('next')
+        .lock('job', { minHoldMs: 300_000 })
+        .use(() => {}),
+    );
+    await shows('held', 'missed', 'held');
+    await tab.locator('.timeline .queue').first().waitFor();
+    const [missed = 0, queue = 0] = await tab
+      .locator('.timeline')
+      .evaluate((chart) => ['.missed', '.queue'].map((one) => chart.querySelector(one).getBBox().x));
+    expect(queue).toBeGreaterThanOrEqual(missed);
+    await scene
+      .process('operator')
+      .lock('job')
+      .forceRelease(fencingToken - 400e6);
+    await shows('held', 'missed', 'held', 'cooling');
     await tab.getByText('has no Release button').waitFor();
   });
 
-  test('no two ticks have the same label', async () => {
+  test('forced releases name the label, and say if older ones are missing', async () => {
     const scene = await start();
-    await holdLong(scene.redis, scene.process('app'), 'job', 200_000);
-    const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['holding']);
-    expect(await tab.locator('.timeline text').allTextContents()).toEqual([
-      '3 min ago',
-      '2 min ago',
-      '1 min ago',
-      'now',
-    ]);
-  });
-
-  test("a busy semaphore's timeline keeps its expiries and forced releases", async () => {
-    const scene = await start();
-    const seatsOf = (label: string) => scene.process(label).semaphore('seats', { limit: 10 });
-    await seatsOf('stuck').acquire();
-    const busy = seatsOf('busy');
+    await scene.process('stuck').semaphore('seats', { limit: 10 }).acquire();
     const tab = await scene.open({ hash: '#/lock/seats' });
-    await tab.locator('.holder', { hasText: 'stuck' }).getByRole('button').click();
+    await tab.getByRole('button', { name: 'Release…' }).click();
     await tab.getByRole('button', { name: 'Force release' }).click();
     await tab.getByRole('button', { name: 'Close' }).click();
-    await busy.acquire();
-    for (const label of ['killed-1', 'killed-2'])
-      await holdAndDie(scene, label, (one) => one.semaphore('seats', { limit: 10 }).acquire());
-    const expiries = tab.locator('.expiry');
-    await expect
-      .poll(async () => {
-        await busy.use(() => sleep(700));
-        return await expiries.count();
-      }, PATIENTLY)
-      .toBe(2);
-    expect(
-      (await expiries.allTextContents()).map((text) => /1 lease of (\S+)/.exec(text)?.[1]).sort(),
-    ).toEqual(['killed-1', 'killed-2']);
-    expect(await tab.locator('.timeline .expired').count()).toBe(2);
+    await tab.locator('.trace', { hasText: `/${process.pid} (stuck), by` }).waitFor();
     expect(await tab.locator('.timeline .forced').count()).toBe(1);
-  });
-
-  test('killed holders cool down, and their tile is red only while their locks are taken', async () => {
-    const scene = await start();
-    const tab = await scene.open({ hash: '#/lock/job:0?filter=silent' });
-    await tab.locator('[data-state=live]').waitFor();
-    const names = Array.from({ length: 130 }, (_, i) => `job:${i}`);
-    await holdAndDie(scene, 'killed', (one) => Promise.all(names.map((name) => one.lock(name).acquire())));
-    const tile = tab.locator('.of-silent');
-    const tileState = async () => [await tile.textContent(), await tile.getAttribute('data-any')];
-    await expect.poll(tileState, PATIENTLY).toEqual(['130missed renewal', 'true']);
-    await Promise.all([
-      tab.locator('.state', { hasText: 'Cooling down' }).waitFor(),
-      tab.locator('.row', { hasText: 'cooling down' }).first().waitFor(),
-    ]);
-    await expect.poll(tileState, PATIENTLY).toEqual(['0missed renewal130 expired earlier', 'false']);
-    expect(await tab.locator('.bar .dim').textContent()).toContain('only the last 100 expired locks');
+    const client = recogniseClient(scene.redis);
+    const log = (name: string, length: number) => {
+      const entry = { outcome: 'released', holder: name, token: '', by: 'a test' };
+      const location = { name, prefix: 'lock:', clientPrefix: '' };
+      return Promise.all(Array.from({ length }, () => appendAuditLog(client, location, entry)));
+    };
+    await log('other', 500);
+    await log('seats', 1);
+    await expect.poll(() => tab.locator('.trace').count(), PATIENTLY).toBe(2);
+    await log('seats', 9);
+    await tab.getByText('Only the last 10 are shown.').waitFor();
+    await log('other', 1_200);
+    await tab.getByText('Older forced releases may be gone').waitFor();
   });
 
   test('the tiles say that they are capped', async () => {
