@@ -6,7 +6,7 @@ import type { AdminSession } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
 import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
-import { type Entry, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
+import { type Entry, hasMissedRenewal, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
 import { type Bounds, type Found, kindOf, type Scan, scanLocks } from './scan.ts';
 
 export interface Overview extends Omit<Scan, 'found'> {
@@ -129,7 +129,7 @@ export function longestQueueFirst(a: Entry, b: Entry): number {
 function urgency(entry: Entry): number {
   if (entry.overloaded) return 6;
   if (entry.queueLength) return 5;
-  if (entry.holders.some(({ missedRenewalMs }) => missedRenewalMs !== undefined)) return 4;
+  if (hasMissedRenewal(entry)) return 4;
   if (entry.operatorLimit) return 3;
   if (entry.holders.length > 0) return 2;
   return isIdle(entry) ? 0 : 1;

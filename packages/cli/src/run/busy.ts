@@ -38,9 +38,9 @@ export async function describeHolder(session: Session, entry: Entry | undefined)
   return who === undefined ? '' : ` (${who})`;
 }
 
-function holderText({ holder, heldForMs, fencingToken, missedRenewalMs }: Holder): string {
+function holderText({ holder, heldForMs, fencingToken, renewal }: Holder): string {
   const since = fencingToken === undefined ? '' : `, since ${grantTime(fencingToken)}`;
-  const missed = missedRenewalMs === undefined ? '' : `, NO RENEWAL for ${formatDuration(missedRenewalMs)}`;
+  const missed = renewal.state === 'missed' ? `, NO RENEWAL for ${formatDuration(renewal.sinceMs)}` : '';
   return `${formatProcess(holder)}, for ${formatDuration(heldForMs)}${since}${missed}`;
 }
 

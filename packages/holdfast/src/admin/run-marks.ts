@@ -5,6 +5,15 @@
  */
 import type { Client } from '../clients/client.ts';
 import { processKey } from '../protocol/keys.ts';
+import { type Renewal, renewalOf } from '../protocol/terms.ts';
+
+/** A lease as `inspect` reports it. */
+interface InspectedLease {
+  readonly ttlMs?: number | undefined;
+  readonly heldForMs: number | undefined;
+  readonly remainingMs: number | undefined;
+  readonly renewal: Renewal;
+}
 
 /**
  * The key that shows that a run is alive. Usually, renewals show that by moving the lease's expiry. But if
@@ -28,6 +37,18 @@ export async function sinceAliveMs(
   if (!ttlMs) return undefined;
   const remainingMs = Number(await client.send({ name: 'PTTL', keys }));
   return remainingMs < 0 ? undefined : ttlMs - remainingMs;
+}
+
+/** Whether the lease could be that of a run, and is old enough to have missed a renewal. */
+export function needsAliveKey({ ttlMs = Infinity, heldForMs = 0 }: InspectedLease): boolean {
+  return heldForMs > ttlMs / 3;
+}
+
+/** Judges a lease by the result of `sinceAliveMs`, if its process has that key. */
+export function withAliveKey<L extends InspectedLease>(lease: L, sinceMs: number | undefined): L {
+  const { ttlMs, heldForMs = 0, remainingMs = 0 } = lease;
+  if (sinceMs === undefined || ttlMs === undefined) return lease;
+  return { ...lease, renewal: renewalOf({ terms: { ttlMs }, heldForMs, remainingMs }, sinceMs) };
 }
 
 /**

@@ -25,6 +25,11 @@ export function leaseToCover(ms: number): number {
   return Math.max(1, Math.ceil(ms / 0.9));
 }
 
+/** How long after its grant or renewal a lease of `leaseMs` is renewed. */
+export function renewalPeriod(leaseMs: number, renewEveryMs = leaseMs): number {
+  return renewEveryMs < leaseMs ? renewEveryMs : leaseMs / 3;
+}
+
 /** Relates the two clocks: a reading of ours from before a request, and the server's from its reply. */
 export interface ClockPair {
   /** Ours, in ms, read before the request was sent. */

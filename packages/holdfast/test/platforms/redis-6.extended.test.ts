@@ -131,7 +131,9 @@ describe.each(binaries)('$label', (binary) => {
       fromIoredis(client),
       leases.map(({ name }) => name),
     );
-    expect([...locks.values()]).toMatchObject(leases.map(({ fencingToken }) => ({ fencingToken })));
+    expect([...locks.values()]).toMatchObject(
+      leases.map(({ fencingToken }) => ({ leases: [{ fencingToken }] })),
+    );
     for (const { name } of leases.slice(1)) {
       const { rows } = await readMembers(fromIoredis(client), { key: name, kind: 'leases' });
       expect(rows, name).toHaveLength(1);

@@ -101,7 +101,7 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     for (const lease of [...leases, dead]) await scene.redis.zincrby('lock:seats', 600e6, `=${idOf(lease)}`);
     await scene.redis.zincrby('lock:seats', -300e6, `${idOf(dead)} 2`);
     const tab = await scene.open();
-    await tab.locator('.row', { hasText: 'another holder missed a renewal' }).click();
+    await tab.locator('.row', { hasText: '1 of 121 leases: missed renewal' }).click();
     expect(await tab.locator('.holder').first().textContent()).toMatch(/^dead.*No renewal for/);
     expect(await tab.locator('.holder.silent').count()).toBe(1);
     expect(await tab.locator('.state').textContent()).toBe('Semaphore: 122 of 500 permits held, 121 holders');

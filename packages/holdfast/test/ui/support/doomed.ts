@@ -1,4 +1,4 @@
-/** A real process with waiters, which a test kills. */
+/** A real process with leases or waiters, which a test kills. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 

@@ -1,5 +1,5 @@
 /** A server, processes that use it, and a dashboard in a real browser. All of it ends with the test. */
-import { Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { startBrowser } from '../../../../testkit/src/browser.ts';
@@ -73,20 +73,6 @@ export function scenes(): () => Promise<Scene> {
 /** Lets a call wait until its instance is closed. */
 export function leaveWaiting(call: Promise<unknown>): void {
   call.catch(() => {});
-}
-
-/** Takes leases in an instance that then stops renewing them, as a killed process does. */
-export async function holdAndDie(
-  scene: Scene,
-  label: string,
-  acquire: (holdfast: Holdfast) => Promise<unknown>,
-): Promise<void> {
-  const client = new Redis(scene.url);
-  const holdfast = new Holdfast(client, { prefix: 'lock', label, ttlMs: 6_000, commandTimeoutMs: 60_000 });
-  holdfast.on('warning', () => {});
-  onTestFinished(() => holdfast.close());
-  await acquire(holdfast);
-  await client.quit();
 }
 
 /** Holds a lock as if since `ms` ago. The fencing token is the time of the grant in µs. */
