@@ -6,11 +6,14 @@ import type { AdminSession } from '../connect/session.ts';
 import { EXIT } from '../format/exit.ts';
 import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
+import { type QueuedLock, queueKeyAt } from '../internal.ts';
 import { type Entry, hasMissedRenewal, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
 import { type Bounds, type Found, kindOf, type Scan, scanLocks } from './scan.ts';
 
 export interface Overview extends Omit<Scan, 'found'> {
   readonly entries: readonly Entry[];
+  /** The entries that have waiters, as the search for deadlocks takes them. */
+  readonly queued?: readonly QueuedLock[];
   /** How many entries the time limit left unread. */
   readonly unread?: number;
   /** One for each entry whose inspection failed. */
@@ -89,9 +92,10 @@ export async function inspectAll(session: AdminSession, scanned: Scan, deadline:
   const pending = found.toSorted((a, b) => priority(b) - priority(a)).values();
   const read = new Map<Found, Entry>();
   const failures: Failure[] = [];
+  const queued: QueuedLock[] = [];
   const work = async (): Promise<void> => {
     for (const one of pending) {
-      read.set(one, await inspectEntry(session, one, failures));
+      read.set(one, await inspectEntry(session, one, { failures, queued }));
       if (performance.now() >= until) return;
     }
   };
@@ -107,6 +111,7 @@ export async function inspectAll(session: AdminSession, scanned: Scan, deadline:
     cut: scan.cut ?? (unread > 0 ? 'time' : undefined),
     unread,
     failures,
+    queued,
   };
 }
 
@@ -135,15 +140,29 @@ function urgency(entry: Entry): number {
   return isIdle(entry) ? 0 : 1;
 }
 
+/** Also adds to `failures` or `queued`, if the entry belongs there. */
 async function inspectEntry(
   session: AdminSession,
-  { name, kind }: Found,
-  failures: Failure[],
+  { name, key, kind }: Found,
+  { failures, queued }: { failures: Failure[]; queued: QueuedLock[] },
 ): Promise<Entry> {
   if (kind === 'slots' && !session.quorum)
     return placeholderEntry(name, kind, 'stored on a quorum; inspect it with --quorum');
   try {
-    return (await lookUp(session, name, INSPECT[kindOf({ kind })])).state;
+    const { state, used } = await lookUp(session, name, INSPECT[kindOf({ kind })]);
+    if (state.queueLength)
+      queued.push({
+        name,
+        key,
+        queues: used.map((location) => queueKeyAt(location, state.kind, '')),
+        waiting: state.queueLength,
+        leases: state.holders.map(({ holder, heldForMs = 0, renewal }) => ({
+          ...holder,
+          heldForMs,
+          renewal,
+        })),
+      });
+    return state;
   } catch (error) {
     // The key changed type after the scan, the server failed, or the user lacks a permission.
     const failure = toFailure(error);

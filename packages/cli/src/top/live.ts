@@ -6,11 +6,14 @@ import { inspectAll, type Overview, scanServers } from '../inspect/overview.ts';
 import { passPrefixText, prefixesInUse, wrongPrefixHint } from '../inspect/prefixes.ts';
 import { shortRepeatedPrefixHint } from '../inspect/repeated-prefix.ts';
 import type { Bounds } from '../inspect/scan.ts';
+import type { DeadlockSearch, Deadlocks } from '../internal.ts';
 import { Sweep } from './sweep.ts';
+import { deadlockSearch } from './waits.ts';
 
 export interface LiveOverview extends Overview {
   /** Set if the keyspace takes several refreshes to scan. `passMs` is unknown during the first pass. */
   readonly partial?: { readonly passMs: number | undefined } | undefined;
+  readonly deadlocks?: Deadlocks;
   /** Advice about `--prefix`. */
   readonly hint?: string | undefined;
 }
@@ -21,6 +24,7 @@ const HINT_MS = 60_000;
 export class LiveReader {
   /** By server address. */
   private sweeps = new Map<string, Sweep>();
+  private readonly search: DeadlockSearch;
   private hint: string | undefined;
   private hintAt = Number.NEGATIVE_INFINITY;
 
@@ -28,7 +32,9 @@ export class LiveReader {
     private readonly session: AdminSession,
     private readonly pattern: string,
     private readonly bounds: Bounds,
-  ) {}
+  ) {
+    this.search = deadlockSearch(session);
+  }
 
   async read(): Promise<LiveOverview> {
     const { session, pattern, bounds } = this;
@@ -52,6 +58,7 @@ export class LiveReader {
     const repeated = seen.entries.every(isIdle) ? shortRepeatedPrefixHint(session, pattern) : undefined;
     return {
       ...seen,
+      deadlocks: await this.search.among(seen.queued ?? []),
       partial: isPartial ? { passMs } : undefined,
       hint: repeated ?? (needsHint ? await this.prefixHint() : undefined),
     };

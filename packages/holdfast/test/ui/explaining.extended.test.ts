@@ -53,7 +53,8 @@ describe.skipIf(!hasBrowser("the dashboard's explanations"))('in a browser', () 
       const waiter = scene.process(`waiter-${i}`);
       for (let n = 0; n < 10; n++) leaveWaiting(waiter.lock('orders').acquire());
     }
-    await seatsOf(last).acquire();
+    const { holderId } = await seatsOf(last).acquire();
+    await scene.redis.zincrby('lock:seats', 30e6, `=${holderId.split(':')[0]}`);
     await expect.poll(async () => (await owner.inspect('orders')).queueLength, PATIENTLY).toBe(110);
     leaveWaiting(last.lock('orders').acquire());
     leaveWaiting(seatsOf(owner).acquire());

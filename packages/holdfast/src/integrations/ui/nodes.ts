@@ -3,10 +3,10 @@
  * rejects the clients whose servers the dashboard cannot list.
  */
 
+import { type Sender, senderOf } from '../../admin/sender.ts';
 import type { Shards } from '../../admin/shards.ts';
 import { recogniseClient } from '../../clients/recognise.ts';
 import { argumentError } from '../../util/argument-errors.ts';
-import { type Sender, senderOf } from './sender.ts';
 import { readSnapshot } from './snapshot.ts';
 
 interface Nodes {

@@ -8,8 +8,8 @@
  * so on a quorum's node, every pass returns every key.
  */
 import { keyPattern } from '../../admin/keyspace.ts';
+import type { Sender } from '../../admin/sender.ts';
 import type { KeyRules } from '../../protocol/keys.ts';
-import type { Sender } from './sender.ts';
 
 export interface ScanResult {
   /** The keys that were found, without the client's `keyPrefix`. */

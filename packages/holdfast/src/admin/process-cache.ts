@@ -1,10 +1,10 @@
 /**
- * Caches the process info (host, pid, label) by which the dashboard names holders, since a lease contains
+ * Caches the process info (host, pid, label) by which the tools name holders, since a lease contains
  * only a client id. Each entry is read at most once a minute.
  */
 
-import { findProcess } from '../../admin/find-process.ts';
-import { type ProcessCard, parseProcessInfo } from '../../session/process-info.ts';
+import { type ProcessCard, parseProcessInfo } from '../session/process-info.ts';
+import { findProcess } from './find-process.ts';
 import type { Sender } from './sender.ts';
 
 const CACHE_MS = 60_000;
@@ -31,18 +31,17 @@ export class ProcessCache {
   /**
    * Reads the process info of clients that are not known yet, or were read more than a minute ago. Resolves
    * with what it has read.
-   * @param heldKeys a main key that each client holds, for finding those with another prefix
+   * @param keys by client id, a main key that the client uses, for finding those with another prefix
    */
-  async refresh(clientIds: Iterable<string>, heldKeys?: ReadonlyMap<string, string>): Promise<ProcessCard[]> {
+  async refresh(keys: ReadonlyMap<string, string>): Promise<ProcessCard[]> {
     const now = performance.now();
-    const active = new Set(clientIds);
-    const inactive = [...this.cache.keys()].filter((id) => !active.has(id));
+    const inactive = [...this.cache.keys()].filter((id) => !keys.has(id));
     for (const id of inactive.slice(0, -MAX_INACTIVE)) this.cache.delete(id);
-    const unknown = [...active].filter(
-      (id) => id !== '' && now - (this.cache.get(id)?.readAt ?? -Infinity) > CACHE_MS,
+    const unknown = [...keys.keys()].filter(
+      (id) => now - (this.cache.get(id)?.readAt ?? -Infinity) > CACHE_MS,
     );
     const read = unknown.slice(0, MAX_READS).map(async (id) => {
-      const wanted = { clientId: id, heldKey: heldKeys?.get(id) ?? '', prefix: this.prefix };
+      const wanted = { clientId: id, heldKey: keys.get(id) ?? '', prefix: this.prefix };
       const found = await findProcess(this.client, wanted);
       const { info: known, namespace } = this.cache.get(id) ?? {};
       const info = parseProcessInfo(id, found?.text);

@@ -1,11 +1,11 @@
 /**
- * How the dashboard sends its commands: with a timeout, since most clients would wait forever for a server
+ * How the dashboard and the search for deadlocks send their commands: with a timeout, since most clients would wait forever for a server
  * that has stopped responding, and in batches of a bounded size.
  */
-import type { Client } from '../../clients/client.ts';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../options/settings.ts';
-import { monotonicClock } from '../../util/clock.ts';
-import { DeadlineError, Deferred } from '../../util/deadline.ts';
+import type { Client } from '../clients/client.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../options/settings.ts';
+import { monotonicClock } from '../util/clock.ts';
+import { DeadlineError, Deferred } from '../util/deadline.ts';
 
 export type Sender = Pick<Client, 'send' | 'cluster'>;
 

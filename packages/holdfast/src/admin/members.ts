@@ -1,11 +1,11 @@
 /** Reads whole queues and all leases of a lock, of which `inspect` and a snapshot have only the first. */
-import { type Presence, presenceOf } from '../../inspect/presence.ts';
-import { members } from '../../lua/admin/generated.ts';
-import { publicCaller, publicHolder } from '../../protocol/holder-id.ts';
-import { processKey } from '../../protocol/keys.ts';
-import { type Renewal, renewalFields } from '../../protocol/terms.ts';
-import { rows, surveyReply } from '../../store/redis/replies.ts';
-import type { QueueSurvey } from '../../store/stored.ts';
+import { type Presence, presenceOf } from '../inspect/presence.ts';
+import { members } from '../lua/admin/generated.ts';
+import { publicCaller, publicHolder } from '../protocol/holder-id.ts';
+import { processKey } from '../protocol/keys.ts';
+import { type Renewal, renewalFields } from '../protocol/terms.ts';
+import { rows, surveyReply } from '../store/redis/replies.ts';
+import type { QueueSurvey } from '../store/stored.ts';
 import { inBatches, type Sender } from './sender.ts';
 
 interface Members {
@@ -26,9 +26,10 @@ export interface ListedLease {
   readonly renewal: Renewal;
 }
 
-/** What the list knows of a lock's participants. */
+/** What a list knows of a lock's participants. */
 interface ListedLock {
   readonly name: string;
+  readonly key: string;
   readonly leases: readonly Pick<ListedLease, 'clientId'>[];
   readonly queues: readonly string[];
 }
@@ -36,6 +37,7 @@ interface ListedLock {
 /** The client ids of a lock's holders and waiters, oldest first, and each only once. */
 export interface Participants {
   readonly name: string;
+  readonly key: string;
   readonly holders: readonly string[];
   readonly waiters: readonly string[];
 }
@@ -112,9 +114,17 @@ export async function readParticipants(
   const keys = locks.flatMap(({ queues }) => queues);
   await inBatches(sender, keys, async (batch) => void (await Promise.all(batch.map(read))));
   const idsOf = (all: ListedLock['leases']) => [...new Set(all.map(({ clientId }) => clientId))];
-  return locks.map(({ name, leases, queues }) => ({
+  return locks.map(({ name, key, leases, queues }) => ({
     name,
+    key,
     holders: idsOf(leases),
     waiters: idsOf(queues.flatMap((queue) => waitersIn.get(queue) ?? [])),
   }));
+}
+
+/** The argument with which a `ProcessCache` names all these holders and waiters. */
+export function keysByProcess(locks: readonly Participants[]): Map<string, string> {
+  return new Map(
+    locks.flatMap(({ key, holders, waiters }) => [...holders, ...waiters].map((id) => [id, key])),
+  );
 }

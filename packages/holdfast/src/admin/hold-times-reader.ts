@@ -1,11 +1,11 @@
 /**
- * Tells the dashboard how long a lock is usually held, from the summaries that its holders and waiters have
- * written to the server. The page of a lock asks every second, so each summary is cached for a minute.
+ * Tells the tools how long a lock is usually held, from the summaries that its holders and waiters have
+ * written to the server. They ask every second, so each summary is cached for a short time.
  */
 
-import { readSummary, type Summary, summaryAges, summaryKey } from '../../admin/hold-summaries.ts';
-import { type Location, namespaceOf } from '../../admin/location.ts';
-import { adviceFrom, type HoldAdvice } from '../../hold-times/advice.ts';
+import { adviceFrom, type HoldAdvice } from '../hold-times/advice.ts';
+import { readSummary, type Summary, summaryAges, summaryKey } from './hold-summaries.ts';
+import { type Location, namespaceOf } from './location.ts';
 import type { Sender } from './sender.ts';
 
 export interface DatedAdvice extends HoldAdvice {
@@ -13,11 +13,11 @@ export interface DatedAdvice extends HoldAdvice {
   readonly ageMs: number;
 }
 
-const CACHE_MS = 60_000;
+const CACHE_MS = 5_000;
 const MAX_PROCESSES = 100;
 
 export class HoldTimesReader {
-  private readonly cache = new Map<string, { readonly summary: Summary; readonly readAt: number }>();
+  private readonly cache = new Map<string, { readonly summary: Promise<Summary>; readonly readAt: number }>();
 
   constructor(private readonly client: Sender) {}
 
@@ -34,12 +34,12 @@ export class HoldTimesReader {
     return advice && { ...advice, ageMs: summaryAges(summaries).get(advice.template) ?? 0 };
   }
 
-  private async cachedSummary(key: string): Promise<Summary> {
+  private cachedSummary(key: string): Promise<Summary> {
     const now = performance.now();
     const known = this.cache.get(key);
     if (known !== undefined && now - known.readAt < CACHE_MS) return known.summary;
-    const summary = await readSummary(this.client, key);
-    for (const [id, { readAt }] of this.cache) if (now - readAt > CACHE_MS) this.cache.delete(id);
+    for (const [id, { readAt }] of this.cache) if (now - readAt >= CACHE_MS) this.cache.delete(id);
+    const summary = readSummary(this.client, key);
     this.cache.set(key, { summary, readAt: now });
     return summary;
   }
