@@ -46,9 +46,6 @@ describe.skipIf(!hasBrowser('dead waiters'))('in a browser', () => {
     await tab.getByRole('button', { name: 'Last' }).click();
     await tab.getByText('101–120 of 120').waitFor();
     expect(await tab.locator('.waiters li', { hasText: 'living' }).count()).toBe(20);
-    await tab.getByRole('button', { name: 'Release…' }).click();
-    await tab.getByText(/^living .* is next in the queue \(120 waiters\)/).waitFor();
-    await tab.getByRole('button', { name: 'Cancel' }).click();
     await tab.getByRole('searchbox').fill('doomed');
     await tab.locator('.bar .dim', { hasText: /^0 locks$/ }).waitFor();
     await tab.getByRole('button', { name: 'wait-for graph' }).click();
@@ -68,8 +65,6 @@ describe.skipIf(!hasBrowser('dead waiters'))('in a browser', () => {
     await tab.locator('.row', { hasText: '≤3 waiting' }).click();
     await tab.getByText('Queue: up to 3 waiters').waitFor();
     expect(await tab.locator('.waiters li', { hasText: 'unconfirmed' }).count()).toBe(2);
-    await tab.getByRole('button', { name: 'Release…' }).click();
-    await tab.getByText(/^old .* is next in the queue, unless its process is gone/).waitFor();
     expect(await cli(scene, 'ls')).toContain(' <=3 ');
     expect(await cli(scene, 'show', 'job')).toMatch(/Waiting: +3, of which 2 unconfirmed[\s\S]*UNCONFIRMED/);
   });

@@ -15,6 +15,36 @@ describe.skipIf(!hasBrowser("the dashboard's explanations"))('in a browser', () 
     await tab.getByText('read-only, so it has no Release button').waitFor();
   });
 
+  test('the Release dialog says only what still holds after the lock has changed hands', async () => {
+    const scene = await start();
+    const lease = await scene.process('first').lock('job').acquire();
+    const next = scene.process('second').lock('job').acquire();
+    const tab = await scene.open({ hash: '#/lock/job' });
+    await tab.getByText('Queue: 1 waiter').waitFor();
+    await tab.getByRole('button', { name: 'Release…' }).click();
+    await lease.release();
+    const { fencingToken } = await next;
+    const text = await tab.getByRole('dialog').textContent();
+    expect(text).toMatch(new RegExp(`token ${lease.fencingToken}.*first .* acquired it on `));
+    expect(text).not.toMatch(/second|wait|queue/);
+    await tab.getByRole('button', { name: 'Force release' }).click();
+    await tab.locator('.answer', { hasText: 'already ended; nothing was released' }).waitFor();
+    expect((await scene.process('reader').inspect('job')).fencingToken).toBe(fencingToken);
+  });
+
+  test('during an outage, the age of a hold stands still', async () => {
+    const scene = await start();
+    await scene.process('app').lock('job').acquire();
+    const tab = await scene.open();
+    const age = tab.locator('.row .since');
+    await age.waitFor();
+    await scene.redis.call('ACL', 'SETUSER', 'default', '-scan');
+    await tab.locator('[data-state=down]').waitFor();
+    const before = await age.textContent();
+    await tab.waitForTimeout(1_600);
+    expect(await age.textContent()).toBe(before);
+  });
+
   test('Force release says why it has failed, and can be pressed again', async () => {
     const scene = await start();
     const app = scene.process('app');
