@@ -11,6 +11,8 @@ const PAUSE_MS = 1_000;
 interface Match {
   /** Set if the row was found through a process that it does not name. */
   readonly through?: { readonly info: ProcessInfo; readonly role: 'holders' | 'waiters' };
+  /** Set if the search is the whole label of a holder or waiter. */
+  readonly isLabel?: boolean;
 }
 
 export class Search {
@@ -49,13 +51,20 @@ export class Search {
 
   /** Each word has to be in the lock's name, or else in one and the same process. */
   match(row: Row): Match | undefined {
+    if (this.#words.length === 0) return {};
     const words = this.#words.filter((word) => !this.#textOf(row).includes(word));
-    const isMatch = (info: ProcessInfo | undefined) =>
-      info !== undefined && words.every((word) => this.#textOf(info).includes(word));
-    if (words.length === 0 || isMatch(this.data.who(row.clientId))) return {};
+    const label = this.text.trim();
+    const byLabel = this.#findProcess(row, (info) => info.label === label);
+    if (byLabel !== undefined) return { ...byLabel, isLabel: true };
+    if (words.length === 0) return {};
+    return this.#findProcess(row, (info) => words.every((word) => this.#textOf(info).includes(word)));
+  }
+
+  #findProcess({ name, clientId }: Row, isMatch: (info: ProcessInfo) => boolean): Match | undefined {
+    if (clientId !== '' && isMatch(this.data.who(clientId))) return {};
     for (const role of ['holders', 'waiters'] as const) {
-      const clientIds = this.#locks.get(row.name)?.[role] ?? [];
-      const info = clientIds.map((id) => this.#people.get(id)).find(isMatch);
+      const clientIds = this.#locks.get(name)?.[role] ?? [];
+      const info = clientIds.map((id) => this.#people.get(id)).find((one) => one && isMatch(one));
       if (info !== undefined) return { through: { info, role } };
     }
     return undefined;

@@ -75,7 +75,7 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
     leaveWaiting(scene.process('pod-8').lock('invoice').acquire());
     const tab = await scene.open();
     // Only the search knows a waiter's label, so Enter comes before its result.
-    const expected = { 'pod-8': 'invoice', 'pod-9': 'pod-9', 'pod-7': 'invoice' };
+    const expected = { 'pod-8': 'invoice', 'pod-7': 'invoice' };
     await tab.getByText('1 waiting').waitFor();
     for (const [typed, name] of Object.entries(expected)) {
       await search(tab, typed, 'Enter');
@@ -83,6 +83,25 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
     }
     await tab.getByRole('button', { name: 'Look up the exact name “pod-7”' }).click();
     await tab.locator('.state', { hasText: 'Free' }).waitFor();
+  });
+
+  test('Enter opens an exact label or a sole match, whatever the filter, and never guesses', async () => {
+    const scene = await start();
+    for (const label of ['worker-1', 'worker-10', 'twice'])
+      await scene.process(label).lock(`of ${label.length}`).acquire();
+    await scene.process('twice').lock('other').acquire();
+    leaveWaiting(scene.process('next').lock('of 9').acquire());
+    const tab = await scene.open({ hash: '#/?q=worker-1&filter=waiting' });
+    await expect.poll(() => namesIn(tab), PATIENTLY).toEqual(['of 8', 'of 9']);
+    await tab.locator('.bar .dim', { hasText: /^2 locks$/ }).waitFor();
+    for (const ambiguous of ['worker', 'twice', 'nobody']) {
+      await search(tab, ambiguous, 'Enter');
+      expect(await tab.locator('.lock').count(), ambiguous).toBe(0);
+    }
+    for (const [typed, name] of Object.entries({ 'worker-1': 'of 8', 'er-10': 'of 9', oth: 'other' })) {
+      await search(tab, typed, 'Enter');
+      expect(await headingOf(tab)).toBe(name);
+    }
   });
 
   test('the search finds every holder and waiter, and ignores accents', async () => {
@@ -139,9 +158,8 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
       await tab.locator('.list').waitFor({ state: 'hidden' });
       await tab.getByRole('searchbox').pressSequentially('idle');
       await tab.locator('.row', { hasText: 'idle a' }).waitFor();
-      await tab.getByRole('button', { name: 'contended' }).click();
       await tab.reload();
-      await tab.getByText('No matching lock is held').waitFor();
+      await expect.poll(() => namesIn(tab), PATIENTLY).toEqual(['idle a']);
       expect(await tab.getByRole('searchbox').inputValue()).toBe('idle');
     },
   );
