@@ -1,7 +1,7 @@
 /** The page says why something is missing or has failed, and its graph agrees with its list. */
 import { describe, expect, test } from 'vitest';
 import { hasBrowser } from '../../../testkit/src/browser.ts';
-import { holdLong, leaveWaiting, PATIENTLY, scenes } from './support/scene.ts';
+import { DESKTOP, holdLong, leaveWaiting, PATIENTLY, PHONE, scenes } from './support/scene.ts';
 
 const SHARED_KEY = { meta: { warnings: ['HOLDFAST_SHARED_KEY'] } };
 
@@ -13,7 +13,21 @@ describe.skipIf(!hasBrowser("the dashboard's explanations"))('in a browser', () 
     await scene.process('app').lock('job').acquire();
     const tab = await scene.open({ hash: '#/lock/job', release: false });
     await tab.getByText('read-only, so it has no Release button').waitFor();
+    expect(await tab.locator('header').textContent()).toContain('read-only');
   });
+
+  test.each([DESKTOP, PHONE])(
+    'at %i px, 40 holders do not bury the timeline and the queue',
+    async (width) => {
+      const scene = await start();
+      const seats = scene.process('app').semaphore('seats', { limit: 40 });
+      await Promise.all(Array.from({ length: 40 }, () => seats.acquire()));
+      leaveWaiting(seats.acquire());
+      const tab = await scene.open({ hash: '#/lock/seats', width });
+      expect((await tab.locator('.waiters li').boundingBox())?.y).toBeLessThan(2_000);
+      expect(await tab.locator('header').textContent()).not.toContain('read-only');
+    },
+  );
 
   test('the Release dialog says only what still holds after the lock has changed hands', async () => {
     const scene = await start();

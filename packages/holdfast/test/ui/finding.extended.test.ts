@@ -167,13 +167,14 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
   test.each(['#/lock/seats', '#/waits'])('the keys scroll %s', async (hash) => {
     const scene = await start();
     const app = scene.process('app');
+    const seats = app.semaphore('seats', { limit: 5 });
+    for (let i = 0; i < 55; i++) leaveWaiting(seats.acquire());
     for (let i = 0; i < 30; i++) {
-      await app.semaphore('seats', { limit: 30 }).acquire();
       await app.lock(`job:${i}`).acquire();
       leaveWaiting(app.lock(`job:${i}`).acquire());
     }
     const tab = await scene.open({ hash });
-    await tab.locator('.holder, .waits .name').nth(29).waitFor();
+    await tab.locator('.waiters li, .waits .name').nth(29).waitFor();
     const view = tab.locator('.side > section');
     const top = () => view.evaluate((one) => one.scrollTop);
     for (const [key, least] of Object.entries({ ArrowDown: 1, PageDown: 300, End: 1_200 })) {
@@ -189,7 +190,7 @@ describe.skipIf(!hasBrowser('finding a lock'))('in a browser', () => {
     }
     expect(await tab.locator('.list').evaluate((one) => one.scrollTop)).toBe(0);
     await tab.keyboard.press('Escape');
-    await tab.keyboard.press('End');
+    await tab.keyboard.press('Home');
     await tab.keyboard.press('Enter');
     expect(await headingOf(tab)).toBe('seats');
   });

@@ -68,17 +68,17 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     const app = scene.process('app');
     const doc = app.readWrite('doc');
     await app.readWrite('doc', { minHoldMs: 300_000 }).read.use(() => {});
-    const readers = await Promise.all(times(150, () => doc.read.acquire()));
+    const readers = await Promise.all(times(15, () => doc.read.acquire()));
     await queueUp(
       doc,
       times(130, () => doc.write.acquire()),
     );
     const tab = await scene.open({ hash: '#/lock/doc' });
-    await tab.getByText('Read-write lock: 150 readers; 1 cooling down').waitFor();
+    await tab.getByText('Read-write lock: 15 readers; 1 cooling down').waitFor();
     const holders = tab.getByRole('group', { name: 'Pages of holders' });
     const shown: string[] = [];
-    for (const range of ['1–50', '51–100', '101–150']) {
-      await holders.getByText(`${range} of 150`).waitFor();
+    for (const range of ['1–5', '6–10', '11–15']) {
+      await holders.getByText(`${range} of 15`).waitFor();
       shown.push(...(await tab.locator('.token').allTextContents()));
       await holders.getByRole('button', { name: 'Next' }).press('Enter');
     }
@@ -86,8 +86,8 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     await tab.getByRole('group', { name: 'Pages of waiters' }).getByRole('button', { name: 'Last' }).click();
     await tab.getByText('101–130 of 130').waitFor();
     expect(await tab.locator('.waiters li').last().textContent()).toMatch(/^130\. app .* write, for/);
-    await Promise.all(readers.slice(0, 80).map((lease) => lease.release()));
-    await holders.getByText('51–70 of 70').waitFor();
+    await Promise.all(readers.slice(0, 8).map((lease) => lease.release()));
+    await holders.getByText('6–7 of 7').waitFor();
   });
 
   test('puts a holder that has missed a renewal first', async () => {

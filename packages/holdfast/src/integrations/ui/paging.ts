@@ -1,11 +1,13 @@
 /** Cuts a lock's holders or waiters down to the page that the user has asked for. Pure functions. */
 import { wordsOf } from './search.ts';
 
-export const PAGE_SIZE = 50;
+/** A holder takes much room, and the timeline and the queue come below the holders. */
+const PAGE_SIZES = { holders: 5, queue: 50 };
 
 export interface PageQuery {
   /** How many matching entries come before the page. */
   readonly from: number;
+  readonly size: number;
   /** The words that an entry has to contain. */
   readonly words: readonly string[];
 }
@@ -23,6 +25,7 @@ export function pageQueryOf(query: URLSearchParams, list: 'holders' | 'queue'): 
   const from = Number(query.get(`${list}From`));
   return {
     from: Number.isSafeInteger(from) && from > 0 ? from : 0,
+    size: PAGE_SIZES[list],
     words: wordsOf(query.get(`${list}Find`) ?? ''),
   };
 }
@@ -33,15 +36,15 @@ export function pageQueryOf(query: URLSearchParams, list: 'holders' | 'queue'): 
  */
 export function pageOf<T>(
   entries: readonly T[],
-  { from, words }: PageQuery,
+  { from, size, words }: PageQuery,
   textOf: (entry: T) => string,
   length = entries.length,
 ): { readonly entries: T[]; readonly position: PagePosition } {
   const isMatch = (text: string) => words.every((word) => text.includes(word));
   const found = words.length === 0 ? entries : entries.filter((entry) => isMatch(textOf(entry)));
-  const first = from < found.length ? from : Math.max(0, Math.ceil(found.length / PAGE_SIZE) - 1) * PAGE_SIZE;
+  const first = from < found.length ? from : Math.max(0, Math.ceil(found.length / size) - 1) * size;
   return {
-    entries: found.slice(first, first + PAGE_SIZE),
-    position: { from: first, size: PAGE_SIZE, matching: words.length === 0 ? length : found.length },
+    entries: found.slice(first, first + size),
+    position: { from: first, size, matching: words.length === 0 ? length : found.length },
   };
 }
