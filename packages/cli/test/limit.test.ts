@@ -1,43 +1,10 @@
 /** An operator's limit reaches the semaphore that was meant, and stays visible. */
 import { stripVTControlCharacters } from 'node:util';
-import { Holdfast } from 'holdfast';
-import { Redis } from 'ioredis';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { startCluster, startServer } from '../../testkit/src/index.ts';
+import { describe, expect, test } from 'vitest';
 import { type Entry, placeholderEntry } from '../src/inspect/entry.ts';
 import { screen } from '../src/top/screen.ts';
 import { START } from '../src/top/state.ts';
-import { run } from './support/cli.ts';
-import { instanceIn, urlOf } from './support/cluster.ts';
-
-async function onServers(count: number) {
-  const servers = await Promise.all(Array.from({ length: count }, () => startServer()));
-  const clients = servers.map(({ url }) => new Redis(url));
-  const instances: Holdfast[] = [];
-  onTestFinished(async () => {
-    await Promise.all(instances.map((one) => one.close()));
-    for (const client of clients) client.disconnect();
-    await Promise.all(servers.map((server) => server.shutdown()));
-  });
-  const urls = servers.map(({ url }) => url).join();
-  return {
-    cli: (...args: string[]) => run(urls, count > 1 ? [...args, '--quorum', urls] : args),
-    app(prefix: string | false) {
-      const holdfast = new Holdfast(clients, { prefix, ttlMs: 600_000, commandTimeoutMs: 60_000 });
-      instances.push(holdfast);
-      return holdfast;
-    },
-  };
-}
-
-async function inCluster() {
-  const cluster = await startCluster({ replicasPerMaster: 0 });
-  onTestFinished(() => cluster.shutdown());
-  return {
-    cli: (...args: string[]) => run(urlOf(cluster), args),
-    app: (prefix: string | false) => instanceIn(cluster, { prefix, commandTimeoutMs: 60_000 }),
-  };
-}
+import { inCluster, onServers } from './support/stores.ts';
 
 const suggestedIn = (stderr: string) => /"holdfast ([^"]+)"/.exec(stderr)?.[1]?.split(' ') ?? [];
 
