@@ -180,9 +180,16 @@ test('says that a search for other prefixes ran out of time', {
     [
       ['release', 'pdf', '--holder', 'pdf-worker'],
       ['show', 'pdf'],
-      ['limit', 'mail', '2'],
       ['show', 'pdf', '--prefix', 'shpo'],
     ].map((args) => run(`redis://127.0.0.1:${proxy.port}`, args)),
   );
   for (const { stderr } of results) expect(stderr).toMatch(/the search .*was incomplete/);
+});
+
+test('limit searches for longer, and says if even that was not enough', { tags: ['nightly'] }, async () => {
+  await fill(100_000);
+  await using proxy = await startProxy({ port: server.port });
+  proxy.delay({ downMs: 150 });
+  const { stderr } = await run(`redis://127.0.0.1:${proxy.port}`, ['limit', 'mail', '2']);
+  expect(stderr).toMatch(/the search .*was incomplete/);
 });
