@@ -424,7 +424,7 @@ ${site.holdfastRun('--wait', '1m').join(' ')} sh -c 'trap "exit 130" INT; echo m
 echo continued >> rows`;
       writeFileSync(join(site.dir, 'deploy.sh'), script);
       using terminal = await typed(site, 'bash deploy.sh');
-      await terminal.shows(isBusy ? /waiting for job/ : /migrating/);
+      await terminal.shows(isBusy ? /waiting for holdfast-/ : /migrating/);
       terminal.type('C-c');
       await site.wrote(2);
       expect(site.rows).toEqual(['started', 'exited']);
