@@ -38,8 +38,10 @@ const missing = whyMissing(LAST_RELEASE.commit);
 if (missing !== undefined) test.skip(`NOT RUN: ${missing}`, () => {});
 else {
   beforeAll(async () => {
-    using release = await releaseOf(LAST_RELEASE.commit, 'integrations/redis-semaphore/index.ts');
-    others['the last release'] = await import(/* @vite-ignore */ pathToFileURL(release.module).href);
+    using release = await releaseOf(LAST_RELEASE.commit, 'redis-semaphore');
+    others['the last release'] = (
+      await import(/* @vite-ignore */ pathToFileURL(release.module).href)
+    ).integration;
   }, 120_000);
   describe('on one server', () => sharing(() => onServers(1)));
   describe('in a Cluster', () => sharing(onCluster));

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { eventually, freePort, olderServers, startCluster, startServer } from '../../../testkit/src/index.ts';
+import { readMembers } from '../../src/admin/members.ts';
 import { fromIoredis, Holdfast } from '../../src/index.ts';
-import { readMembers } from '../../src/integrations/ui/members.ts';
 import { readSnapshot } from '../../src/integrations/ui/snapshot.ts';
 import { OURS, useWorlds } from '../integrations/drop-ins/support.ts';
 import { clients, clusters, glideCluster } from '../suites/clients.ts';
@@ -131,7 +131,9 @@ describe.each(binaries)('$label', (binary) => {
       fromIoredis(client),
       leases.map(({ name }) => name),
     );
-    expect([...locks.values()]).toMatchObject(leases.map(({ fencingToken }) => ({ fencingToken })));
+    expect([...locks.values()]).toMatchObject(
+      leases.map(({ fencingToken }) => ({ leases: [{ fencingToken }] })),
+    );
     for (const { name } of leases.slice(1)) {
       const { rows } = await readMembers(fromIoredis(client), { key: name, kind: 'leases' });
       expect(rows, name).toHaveLength(1);

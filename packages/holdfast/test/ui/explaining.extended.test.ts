@@ -1,7 +1,7 @@
 /** The page says why something is missing or has failed, and its graph agrees with its list. */
 import { describe, expect, test } from 'vitest';
 import { hasBrowser } from '../../../testkit/src/browser.ts';
-import { holdLong, leaveWaiting, PATIENTLY, scenes } from './support/scene.ts';
+import { DESKTOP, holdLong, leaveWaiting, PATIENTLY, PHONE, scenes } from './support/scene.ts';
 
 const SHARED_KEY = { meta: { warnings: ['HOLDFAST_SHARED_KEY'] } };
 
@@ -13,6 +13,50 @@ describe.skipIf(!hasBrowser("the dashboard's explanations"))('in a browser', () 
     await scene.process('app').lock('job').acquire();
     const tab = await scene.open({ hash: '#/lock/job', release: false });
     await tab.getByText('read-only, so it has no Release button').waitFor();
+    expect(await tab.locator('header').textContent()).toContain('read-only');
+  });
+
+  test.each([DESKTOP, PHONE])(
+    'at %i px, 40 holders do not bury the timeline and the queue',
+    async (width) => {
+      const scene = await start();
+      const seats = scene.process('app').semaphore('seats', { limit: 40 });
+      await Promise.all(Array.from({ length: 40 }, () => seats.acquire()));
+      leaveWaiting(seats.acquire());
+      const tab = await scene.open({ hash: '#/lock/seats', width });
+      expect((await tab.locator('.waiters li').boundingBox())?.y).toBeLessThan(2_000);
+      expect(await tab.locator('header').textContent()).not.toContain('read-only');
+    },
+  );
+
+  test('the Release dialog says only what still holds after the lock has changed hands', async () => {
+    const scene = await start();
+    const lease = await scene.process('first').lock('job').acquire();
+    const next = scene.process('second').lock('job').acquire();
+    const tab = await scene.open({ hash: '#/lock/job' });
+    await tab.getByText('Queue: 1 waiter').waitFor();
+    await tab.getByRole('button', { name: 'Release…' }).click();
+    await lease.release();
+    const { fencingToken } = await next;
+    const text = await tab.getByRole('dialog').textContent();
+    expect(text).toMatch(new RegExp(`token ${lease.fencingToken}.*first .* acquired it on `));
+    expect(text).not.toMatch(/second|wait|queue/);
+    await tab.getByRole('button', { name: 'Force release' }).click();
+    await tab.locator('.answer', { hasText: 'already ended; nothing was released' }).waitFor();
+    expect((await scene.process('reader').inspect('job')).fencingToken).toBe(fencingToken);
+  });
+
+  test('during an outage, the age of a hold stands still', async () => {
+    const scene = await start();
+    await scene.process('app').lock('job').acquire();
+    const tab = await scene.open();
+    const age = tab.locator('.row .since');
+    await age.waitFor();
+    await scene.redis.call('ACL', 'SETUSER', 'default', '-scan');
+    await tab.locator('[data-state=down]').waitFor();
+    const before = await age.textContent();
+    await tab.waitForTimeout(1_600);
+    expect(await age.textContent()).toBe(before);
   });
 
   test('Force release says why it has failed, and can be pressed again', async () => {
@@ -53,7 +97,8 @@ describe.skipIf(!hasBrowser("the dashboard's explanations"))('in a browser', () 
       const waiter = scene.process(`waiter-${i}`);
       for (let n = 0; n < 10; n++) leaveWaiting(waiter.lock('orders').acquire());
     }
-    await seatsOf(last).acquire();
+    const { holderId } = await seatsOf(last).acquire();
+    await scene.redis.zincrby('lock:seats', 30e6, `=${holderId.split(':')[0]}`);
     await expect.poll(async () => (await owner.inspect('orders')).queueLength, PATIENTLY).toBe(110);
     leaveWaiting(last.lock('orders').acquire());
     leaveWaiting(seatsOf(owner).acquire());

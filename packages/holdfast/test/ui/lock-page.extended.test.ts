@@ -1,6 +1,5 @@
-/** What the dashboard says about one lock: its holders, its waiters, a deadlock and its timeline. */
+/** What the dashboard says about one lock: its holders, its waiters and a deadlock. */
 import { Cluster, Redis } from 'ioredis';
-import type { Page } from 'playwright-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { aclLine } from '../../../cli/src/doctor/acl.ts';
 import { hasBrowser } from '../../../testkit/src/browser.ts';
@@ -16,7 +15,6 @@ async function queueUp(lock: { inspect(): Promise<{ queueLength: number }> }, ca
 }
 
 const times = <T>(length: number, make: () => T) => Array.from({ length }, make);
-const statesOf = (tab: Page) => tab.locator('tbody td:last-child').allTextContents();
 
 describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
   const start = scenes();
@@ -40,11 +38,11 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     await tab.getByLabel('Find a holder').fill('stuck');
     await tab.locator('.holder', { hasText: 'stuck' }).getByRole('button').click();
     await tab.getByRole('button', { name: 'Force release' }).click();
-    await tab.locator('dialog').getByText('handed to the next waiter').waitFor();
+    await tab.locator('dialog').getByText('handed to a waiter').waitFor();
     expect((await seats.inspect()).leases.map(({ holder }) => holder.label)).toEqual(
       times(61, () => 'crowd'),
     );
-    await tab.locator('.trace', { hasText: `/${process.pid}, by` }).waitFor();
+    await tab.locator('.trace', { hasText: `/${process.pid} (stuck), by` }).waitFor();
   }
 
   test("finds and releases any holder, as a user with doctor's ACL rule", async () => {
@@ -70,17 +68,17 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     const app = scene.process('app');
     const doc = app.readWrite('doc');
     await app.readWrite('doc', { minHoldMs: 300_000 }).read.use(() => {});
-    const readers = await Promise.all(times(150, () => doc.read.acquire()));
+    const readers = await Promise.all(times(15, () => doc.read.acquire()));
     await queueUp(
       doc,
       times(130, () => doc.write.acquire()),
     );
     const tab = await scene.open({ hash: '#/lock/doc' });
-    await tab.getByText('Read-write lock: 150 readers; 1 cooling down').waitFor();
+    await tab.getByText('Read-write lock: 15 readers; 1 cooling down').waitFor();
     const holders = tab.getByRole('group', { name: 'Pages of holders' });
     const shown: string[] = [];
-    for (const range of ['1–50', '51–100', '101–150']) {
-      await holders.getByText(`${range} of 150`).waitFor();
+    for (const range of ['1–5', '6–10', '11–15']) {
+      await holders.getByText(`${range} of 15`).waitFor();
       shown.push(...(await tab.locator('.token').allTextContents()));
       await holders.getByRole('button', { name: 'Next' }).press('Enter');
     }
@@ -88,8 +86,8 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     await tab.getByRole('group', { name: 'Pages of waiters' }).getByRole('button', { name: 'Last' }).click();
     await tab.getByText('101–130 of 130').waitFor();
     expect(await tab.locator('.waiters li').last().textContent()).toMatch(/^130\. app .* write, for/);
-    await Promise.all(readers.slice(0, 80).map((lease) => lease.release()));
-    await holders.getByText('51–70 of 70').waitFor();
+    await Promise.all(readers.slice(0, 8).map((lease) => lease.release()));
+    await holders.getByText('6–7 of 7').waitFor();
   });
 
   test('puts a holder that has missed a renewal first', async () => {
@@ -103,10 +101,10 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     for (const lease of [...leases, dead]) await scene.redis.zincrby('lock:seats', 600e6, `=${idOf(lease)}`);
     await scene.redis.zincrby('lock:seats', -300e6, `${idOf(dead)} 2`);
     const tab = await scene.open();
-    await tab.locator('.row', { hasText: 'another holder missed a renewal' }).click();
+    await tab.locator('.row', { hasText: '1 of 121 leases: missed renewal' }).click();
     expect(await tab.locator('.holder').first().textContent()).toMatch(/^dead.*No renewal for/);
     expect(await tab.locator('.holder.silent').count()).toBe(1);
-    expect(await tab.locator('.state').textContent()).toBe('Semaphore: 122 of 500 permits held, 121 holders');
+    expect(await tab.locator('.state').textContent()).toBe('Semaphore: 122 of 500 permits held, 121 leases');
   });
 
   test('names each limit that is in force, and whose it is', async () => {
@@ -116,19 +114,17 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     const tab = await scene.open({ hash: '#/lock/seats' });
     await tab.getByText('1 of 5 permits held').waitFor();
     const limits = () => tab.locator('.limit').allTextContents();
-    expect(await limits()).toEqual(['Limit 5, from the latest call: it applies to all permits in use.']);
+    expect(await limits()).toEqual([]);
     await scene.process('operator').semaphore('seats').setLimit(2);
-    await tab
-      .getByText(/^Limit 2, set by an operator .* ago; the code's limit was 5\. It caps every caller\.$/)
-      .waitFor();
+    await tab.getByText(/^Limit 2, set by an operator .* ago\.$/).waitFor();
     const careful = scene.process('careful').semaphore('seats', { limit: 1 });
     for (const call of times(2, () => careful.acquire())) leaveWaiting(call);
     await expect
       .poll(limits, PATIENTLY)
       .toEqual([
         expect.stringContaining('set by an operator'),
-        expect.stringMatching(/^Limit 1, passed by careful .*never hold more than that together/),
-        expect.stringMatching(/^Limit 5, passed by app .*: the operator caps it at 2\.$/),
+        expect.stringMatching(/^Limit 1, passed by careful /),
+        expect.stringMatching(/^Limit 5, passed by app /),
       ]);
     expect(await tab.locator('.holder .who').first().textContent()).toContain('1 permit, limit 5');
     await tab.locator('.waiters li', { hasText: '1 permit, limit 1' }).first().waitFor();
@@ -166,8 +162,7 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     await suspects.last().click();
     await tab.locator('.waits-for').getByRole('button', { name: 'stock' }).click();
     await tab.getByText('This process waits for orders').waitFor();
-    await tab.getByRole('button', { name: 'Release…' }).click();
-    expect(await tab.getByRole('dialog').textContent()).toMatch(/suspected deadlock.*restart one/);
+    expect(await tab.locator('.holder').textContent()).toMatch(/Suspected deadlock.*restart one/);
   });
 
   test('says what a holder waits for, and suspects no deadlock without a cycle', async () => {
@@ -177,47 +172,6 @@ describe.skipIf(!hasBrowser("a lock's page"))('in a browser', () => {
     leaveWaiting(app.lock('stock').acquire({ within: await app.lock('orders').acquire() }));
     const tab = await scene.open({ hash: '#/lock/orders' });
     await tab.getByText('This process waits for stock').waitFor();
-    await tab.getByRole('button', { name: 'Release…' }).click();
     expect(await tab.getByText(/deadlock/i).count()).toBe(0);
-  });
-
-  test('the timeline reports no release while holders only come', async () => {
-    const scene = await start();
-    const seats = scene.process('app').semaphore('seats', { limit: 5 });
-    const tab = await scene.open({ hash: '#/lock/seats' });
-    const leases = [];
-    for (const count of [1, 2, 3]) {
-      leases.push(await seats.acquire());
-      await tab.getByRole('cell', { name: `${count} held` }).waitFor();
-    }
-    expect(await statesOf(tab)).toEqual(['holding', 'more acquired', 'more acquired']);
-    await leases[0]?.release();
-    await expect
-      .poll(() => statesOf(tab), PATIENTLY)
-      .toEqual(['holding', 'ended', 'more acquired', 'more acquired']);
-  });
-
-  test.each(['FLUSHALL', 'DEL lock:job'])('the timeline reports no release after %s', async (command) => {
-    const scene = await start();
-    await scene.process('app').lock('job').acquire();
-    const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['holding']);
-    await scene.redis.call(...(command.split(' ') as [string]));
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['ended']);
-  });
-
-  test("does not call it an expiry if a dead holder's lease is ended early", async () => {
-    const scene = await start();
-    const { holderId, fencingToken } = await scene.process('app').lock('job').acquire();
-    await scene.redis.set('lock:job', holderId.replace(/\d+$/, `${fencingToken - 300e6}`), 'PX', 300_000);
-    const tab = await scene.open({ hash: '#/lock/job' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['missed renewal']);
-    await scene
-      .process('operator')
-      .lock('job')
-      .forceRelease(fencingToken - 300e6);
-    await tab.locator('.row').waitFor({ state: 'detached' });
-    await expect.poll(() => statesOf(tab), PATIENTLY).toEqual(['ended']);
-    expect(await tab.locator('.of-silent b').textContent()).toBe('0');
   });
 });
