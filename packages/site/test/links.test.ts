@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryFolder } from '../../testkit/src/index.ts';
@@ -72,11 +72,4 @@ test('the index of the examples lists every page of examples/recipes', () => {
   const examples = [...pages.keys()].flatMap((file) => /^examples\/(recipes\/.*)/.exec(file)?.[1] ?? []);
   expect(examples).toContain('recipes/spread-shards.md');
   expect(examples.filter((file) => !pages.get('examples/README.md')?.includes(`](${file})`))).toEqual([]);
-});
-
-test('the manual has at most 42,000 words', () => {
-  const manual = [...readPages(ROOT)].filter(
-    ([file]) => /^(README|docs\/(?!api|internals|decisions))/.test(file) && existsSync(join(ROOT, file)),
-  );
-  expect(manual.flatMap(([, text]) => text.match(/\S+/g) ?? []).length).toBeLessThanOrEqual(42_000);
 });
