@@ -27,7 +27,7 @@ jobs:
       - name: Pin the latest versions in every workspace
         run: |
           telemetry=$(jq -r '.devDependencies | keys[] | select(startswith("@opentelemetry/"))' package.json)
-          for package in ioredis redis iovalkey @valkey/valkey-glide node-cron @upstash/redis $telemetry; do
+          for package in ioredis redis iovalkey @valkey/valkey-glide bullmq node-cron @upstash/redis $telemetry; do
             version=$(npm view "$package" version)
             echo "- $package $version" >> "$GITHUB_STEP_SUMMARY"
             sed -i -E "s|(\"$package\": )\"[0-9][^\"]*\"|\1\"$version\"|" package.json {packages,examples}/*/package.json

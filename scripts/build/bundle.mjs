@@ -20,7 +20,7 @@ const FORMATS = [
 
 const isInternal = (id) => id.startsWith('.') || id.startsWith(`${root}dist`);
 const isCore = (id) =>
-  !/\/(integrations|admin)\//.test(id.slice(root.length)) && !id.endsWith(`${CLI_ENTRY}.js`);
+  !/\/(integrations|admin|bullmq)\//.test(id.slice(root.length)) && !id.endsWith(`${CLI_ENTRY}.js`);
 
 const files = new Map();
 for (const { format, extension, input } of FORMATS) {

@@ -1,10 +1,10 @@
 // Checks which names a Lua file defines and uses, for generate-lua.mjs. Each function throws on a fault.
 import luaparse from 'luaparse';
 
-/** What Redis gives a script, and Lua 5.4 servers do too. Add a name when a script needs it. */
-export const BUILT_IN = 'ipairs math pcall redis select string table tonumber tostring type unpack'.split(
-  ' ',
-);
+/** What Redis gives a script, and Lua 5.4 servers do too. Add a name when a script needs it. Only the scripts for
+ * BullMQ, which needs it too, use `cjson`. */
+export const BUILT_IN =
+  'cjson ipairs math pcall redis select string table tonumber tostring type unpack'.split(' ');
 export const INPUTS = ['KEYS', 'ARGV'];
 
 /** Lists a syntax tree's nodes, each before its children. */

@@ -1,0 +1,19 @@
+-- Moves a parked job to the line of the part of `all()` that has turned it away. It keeps its places in the
+-- earlier lines, and steps aside in the later ones, where it would hold up jobs that can run.
+-- KEYS[1] prefix  of the lines' keys
+-- ARGV[1] jobId
+-- ARGV[2] wantedDepth  the position of that line among the job's lines, from 1
+-- Returns {the jobs to call, 1 if the job is due or else 0}
+local prefix = KEYS[1]
+local jobId, wantedDepth = ARGV[1], ARGV[2]
+--! bullmq/job-lines
+
+local queue = openLines(prefix)
+local place = readPlace(queue.places, jobId)
+if not place then return { {}, 0 } end
+
+local depth = math.min(tonumber(wantedDepth), #place.lines)
+leaveLines(queue, jobId, place, depth)
+local isDue = advance(queue, jobId, place, depth, isInFront(queue, jobId, place))
+if not isDue then redis.call('zrem', queue.calls, jobId) end
+return { queue.called, isDue and 1 or 0 }
