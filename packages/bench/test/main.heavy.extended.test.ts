@@ -50,7 +50,7 @@ test('a quick run covers every part, library and target', {
   ])
     expect(measured).toContain(id);
   expect(CASES.filter(({ name }) => !measured.has(name))).toEqual([]);
-  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(17);
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(20);
   expect(stderr).toContain('market: round 1 of 3 …');
 });
 

@@ -1,4 +1,6 @@
 import type { Part } from '../part.ts';
+import { bullmqBacklog } from './bullmq/backlog.ts';
+import { bullmqWaiting } from './bullmq/waiting.ts';
 import { busySemaphore } from './busy-semaphore/busy-semaphore.ts';
 import { features } from './features/features.ts';
 import { freeze } from './freeze/freeze.ts';
@@ -36,6 +38,8 @@ export const parts: readonly Part[] = [
   semaphore,
   quorum,
   threeNodes,
+  bullmqBacklog,
+  bullmqWaiting,
 ];
 
 export const PART_IDS: readonly string[] = parts.map(({ id }) => id);

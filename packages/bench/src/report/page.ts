@@ -13,7 +13,7 @@ const tablesOf = (results: readonly Result[]): Table[] =>
   results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables));
 
 /** The blocks of these parts name their own setup. */
-const STANDALONE = ['frozen-node', 'features'];
+const STANDALONE = ['frozen-node', 'features', 'bullmq', 'bullmq-waiting'];
 const has = ({ parts }: Result, ...ids: string[]): boolean => parts.some(({ id }) => ids.includes(id));
 
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
@@ -23,6 +23,8 @@ const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> =
   'frozen-node': (results) => standalone(results.filter((result) => has(result, 'frozen-node'))),
   features: (results) => features(results.filter((result) => has(result, 'features'))),
   quorum,
+  bullmq: (results) => standalone(results.filter((result) => has(result, 'bullmq'))),
+  'bullmq-waiting': (results) => standalone(results.filter((result) => has(result, 'bullmq-waiting'))),
   machine: (results) => machine(results.filter((result) => !has(result, ...STANDALONE))),
 };
 

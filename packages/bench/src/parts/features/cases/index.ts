@@ -1,4 +1,5 @@
 import type { Case } from '../case.ts';
+import { BULLMQ } from './bullmq.ts';
 import { CLIENTS } from './clients.ts';
 import { COORDINATION } from './coordination.ts';
 import { DROP_INS } from './drop-ins.ts';
@@ -24,6 +25,7 @@ export const CASES: readonly Case[] = [
   ...HTTP,
   ...STREAMS,
   NESTJS,
+  BULLMQ,
   OPENTELEMETRY,
   ...TOOLS,
 ];
