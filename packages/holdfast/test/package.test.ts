@@ -47,7 +47,7 @@ describe('the packed library', () => {
   });
 
   it.each(MODES)('resolves its types with $title', { tags: ['extended'] }, async ({ file, options }) => {
-    const project = temporaryFolder();
+    const project = temporaryFolder(folder);
     writeFileSync(join(project, file), PROGRAM);
     writeFileSync(join(project, 'package.json'), '{}');
     const strict = {
