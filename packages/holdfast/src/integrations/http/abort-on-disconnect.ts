@@ -23,6 +23,8 @@ export async function runAbortable(
 ): Promise<boolean> {
   const isClosedByProgram = watchDestroy(response);
   let hasClientLeft = false;
+  // Only a check after the abort counts, since an earlier one has let the handler carry on.
+  let hasSeenAbort = false;
   const stopWatching = onResponseEnd(response, () => {
     if (!isUnfinished(response) || upstream.loss.lost) return;
     hasClientLeft = !isClosedByProgram();
@@ -30,11 +32,14 @@ export async function runAbortable(
     // `abortQuietly` ignores unhandled abort errors only for this turn of the event loop. The handler may
     // later pass the aborted signal to new work, which checks it and fails at once. So each check of the
     // signal has such errors ignored again.
-    upstream.onSignalRead = ignoreAbortErrors;
+    upstream.onSignalRead = () => {
+      hasSeenAbort = true;
+      ignoreAbortErrors();
+    };
   });
   try {
     await handler();
-    return hasClientLeft && upstream.isObeyed;
+    return hasClientLeft && (hasSeenAbort || upstream.wasHeard);
   } catch (error) {
     if (!hasClientLeft || !reportsDisconnect(error)) throw error;
     return true;

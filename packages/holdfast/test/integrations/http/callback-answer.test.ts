@@ -96,6 +96,7 @@ describe.each([false, true])('in Express, with abortOnDisconnect: %s', (abortOnD
 it.each<[string, Handler]>([
   ['rejects', (_, __, { signal }) => once(new PassThrough(), 'never', { signal })],
   ['returns', (_, __, { signal }) => once(signal, 'abort')],
+  ['checks the signal and returns', (_, res, { signal }) => once(res, 'close').then(() => signal.aborted)],
 ])(
   'with abortOnDisconnect, the lock of a handler that %s at the abort is free at once',
   async (_, handler) => {
@@ -103,6 +104,19 @@ it.each<[string, Handler]>([
     await eventually(async () => !(await isHeld()));
   },
 );
+
+it('with abortOnDisconnect, a check of the signal before the client leaves does not free the lock', async () => {
+  const begun = Promise.withResolvers<Response>();
+  await leaveRoute(async (_, res, { signal }) => {
+    signal.throwIfAborted();
+    await once(res, 'close');
+    begun.resolve(res);
+  }, true);
+  const response = await begun.promise;
+  expect(await staysTaken()).toBe(true);
+  response.end();
+  await eventually(async () => !(await isHeld()));
+});
 
 it('a drain waits for the callback', async () => {
   const begun = Promise.withResolvers<Response>();
