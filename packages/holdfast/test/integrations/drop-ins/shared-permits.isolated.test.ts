@@ -120,6 +120,18 @@ describe.each([1, 3])('on %i server(s)', (count) => {
   });
 });
 
+test("Holdfast's own semaphore stays intact if it has the original's key", async () => {
+  await using world = await newWorld();
+  await using holdfast = new Holdfast(world.redis, { prefix: 'semaphore' });
+  const own = holdfast.semaphore('api', { limit: 5 });
+  await own.setLimit(1);
+  await using _held = await own.acquire();
+  const permit = permitOf(dropIn, world.clients, 'api', 5);
+  await permit.acquire();
+  await permit.release();
+  expect(await own.inspect()).toMatchObject({ held: 1, operatorLimit: { limit: 1 } });
+});
+
 test('nobody can take up the lease of an acquire that the original may yet turn away', async () => {
   await using world = await newWorld();
   await permitOf(original, world.clients, 'api', 1).acquire();
@@ -248,7 +260,9 @@ describe('over a quorum with a frozen node', () => {
     };
   }
 
-  test('that node is owed a bounded number of records, and has none once it has caught up', async () => {
+  test('that node is owed a bounded number of records, and has none once it has caught up', {
+    meta: { warnings: ['HOLDFAST_NODE_FAILING'] },
+  }, async () => {
     const { clients, frozen, behind } = await quorum();
     frozen.stop();
     for (let i = 0; i < 120; i++) {
