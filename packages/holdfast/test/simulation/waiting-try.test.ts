@@ -149,6 +149,13 @@ describe('a wait that is too short for its round trips', () => {
       expect(await call).toBeUndefined();
     }));
 
+  test('is no skip if the lock is free, although this process has just waited for it', () =>
+    inVirtualTime(async (open) => {
+      const lock = open(SLOW).holdfast.lock('a');
+      await Promise.all([lock.use(() => sleep(500)), lock.use(nothing)]);
+      await expect(lock.tryAcquire({ waitMs: 30 })).rejects.toMatchObject({ name: 'ConnectionError' });
+    }));
+
   test('is no skip if the lock is held under the identifier of the caller', () =>
     inVirtualTime(async (open) => {
       const lock = open(SLOW).holdfast.lock('a');
