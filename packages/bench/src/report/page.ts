@@ -4,6 +4,7 @@
  */
 import type { Column, Row, Table } from '../part.ts';
 import type { Result } from '../run.ts';
+import { figureText } from './figures.ts';
 import { freezeBlock, restartBlock } from './freeze.ts';
 import { headlineOf } from './headline.ts';
 import { atCommit, figureTable, labelOf, markdownTable, remarksOf } from './markdown.ts';
@@ -23,8 +24,8 @@ const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> =
   'frozen-node': (results) => standalone(results.filter((result) => has(result, 'frozen-node'))),
   features: (results) => features(results.filter((result) => has(result, 'features'))),
   quorum,
-  bullmq: (results) => standalone(results.filter((result) => has(result, 'bullmq'))),
-  'bullmq-waiting': (results) => standalone(results.filter((result) => has(result, 'bullmq-waiting'))),
+  bullmq: (results) => singleRun(results.filter((result) => has(result, 'bullmq'))),
+  'bullmq-waiting': (results) => singleRun(results.filter((result) => has(result, 'bullmq-waiting'))),
   machine: (results) => machine(results.filter((result) => !has(result, ...STANDALONE))),
 };
 
@@ -60,6 +61,14 @@ function standalone(results: readonly Result[]): string {
   const cells = rows.map((row) => [labelOf(row), ...markedCells(row, rows, columns)]);
   const figures = markdownTable(['library', ...columns.map(({ label }) => label)], cells);
   return [figures, remarksOf(rows), legendOf(cells), machine(results)].filter(Boolean).join('\n\n');
+}
+
+/** A table without a control run, whose rows are cases. Empty if the part has not been saved. */
+function singleRun(results: readonly Result[]): string {
+  const [table] = tablesOf(results);
+  if (table === undefined) return '';
+  const cells = table.rows.map((row) => [row.label, ...table.columns.map((one) => figureText(row, one))]);
+  return `${markdownTable(['case', ...table.columns.map(({ label }) => label)], cells)}\n\n${machine(results)}`;
 }
 
 /** Leaves the peers' own times to the full report. Empty if the part has not been saved. */

@@ -88,7 +88,7 @@ export const bullmqBacklog: Part = {
   what: "one tenant's backlog in BullMQ, beside a queue for each tenant",
   async run({ quick, progress }) {
     const backlogs = quick ? [20] : BACKLOGS;
-    progress(`bullmq: backlogs of ${backlogs.join(', ')}${quick ? '' : ', for about nine minutes'}`);
+    progress(`backlogs of ${backlogs.join(', ')}${quick ? '' : ', for about nine minutes'}`);
     const rows = (
       await Promise.all(DESIGNS.map((one) => measure(one, backlogs, quick ? 500 : 10_000)))
     ).flat();

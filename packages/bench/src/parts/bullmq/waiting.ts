@@ -66,7 +66,7 @@ export const bullmqWaiting: Part = {
   async run({ quick, progress }) {
     const rows: Row[] = [];
     for (const one of quick ? CASES.slice(1, 2) : CASES) {
-      progress(`bullmq-waiting: ${one.label}`);
+      progress(one.label);
       rows.push(await measure(one, quick ? 500 : 10_000));
     }
     const table = {
