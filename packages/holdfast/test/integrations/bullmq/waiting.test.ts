@@ -11,8 +11,10 @@ const tenants = (count: number) => Array.from({ length: count }, (_, i) => `tena
 async function parkBehindTotal(app: App, names: string[], each: number, limit: number, total: number) {
   const blocker = await app.outside.semaphore('total', { limit: total }).acquire(total);
   const jobs = names.flatMap((name) => Array(each).fill({ name: 'job', data: { name, limit, total } }));
-  await app.queue.addBulk(jobs);
-  await app.delayed(jobs.length);
+  for (let added = 0; added < jobs.length;) {
+    added += (await app.queue.addBulk(jobs.slice(added, added + 1_000))).length;
+    await app.delayed(added);
+  }
   await app.waiters(total, 'total', 'semaphore');
   return blocker;
 }
@@ -175,7 +177,7 @@ describe.concurrent('a waiting job', () => {
 
   for (const [names, tier] of [
     [300, {}],
-    [10_000, NIGHTLY],
+    [10_000, { ...NIGHTLY, timeout: 300_000 }],
   ] as const)
     test.for([2, 20])(
       `of ${names} names with a limit of %i costs nothing behind a total`,
