@@ -3,9 +3,10 @@
 -- token goes there, and a key that is created anew begins with its group's token as the `base` of all fences.
 -- `node.shared` is the key of the shared fence, or nil. See slots.lua for the rest of `node`.
 
--- One of the 4,096 groups. It need not be that of a lock with the same name.
+-- One of the 4,096 groups, cached in `node.group`. It need not be that of a lock with the same name.
 local function groupOf(node)
-  return string.format('%d', tonumber(string.sub(redis.sha1hex(node.key), 1, 3), 16))
+  node.group = node.group or string.format('%d', tonumber(string.sub(redis.sha1hex(node.key), 1, 3), 16))
+  return node.group
 end
 
 -- Call this when the key gets its first limit.
