@@ -1,6 +1,6 @@
-/** Our own lint rule. If a release of Biome stopped matching its pattern, nothing else would fail. */
+/** Our own lint rules. If a release of Biome stopped matching their patterns, nothing else would fail. */
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryFolder } from '../../testkit/src/index.ts';
@@ -22,4 +22,24 @@ test.for([
   const result = spawnSync(biome, ['lint', '--vcs-enabled=false', file], { cwd: ROOT, encoding: 'utf8' });
   expect(result.status, result.stderr).toBe(status);
   expect(result.stderr.includes('fc.assert()')).toBe(status === 1);
+});
+
+test.for([
+  ['reply.send = () => reply;', 1],
+  ['reply[name] ??= async function send() {};', 1],
+  ['const send = () => reply; reply.send = send;', 0],
+] as const)("the library's functions are not assigned straight to properties: %s", ([code, status]) => {
+  // The rule applies only to the library's folder.
+  const folder = temporaryFolder();
+  for (const path of ['biome.json', 'scripts/check'])
+    cpSync(join(ROOT, path), join(folder, path), { recursive: true });
+  mkdirSync(join(folder, 'packages/holdfast/src'), { recursive: true });
+  writeFileSync(join(folder, 'packages/holdfast/src/a.ts'), code);
+  const biome = join(ROOT, 'node_modules/.bin/biome');
+  const result = spawnSync(biome, ['lint', '--vcs-enabled=false', 'packages'], {
+    cwd: folder,
+    encoding: 'utf8',
+  });
+  expect(result.status, result.stderr).toBe(status);
+  expect(result.stderr.includes('full collection')).toBe(status === 1);
 });

@@ -79,11 +79,13 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
 function asConnection(made: object): NodeRedisConnection {
   const connection = made as NodeRedisConnection & { disconnect(): Promise<void> };
   const disconnect = () => void connection.disconnect().catch(() => {});
-  connection.unref ??= () => {};
-  connection.destroy = () => {
+  const unref = () => {};
+  const destroy = () => {
     disconnect();
     // After a socket error, early versions reconnect once even if they have been disconnected.
     connection.on('ready', disconnect);
   };
+  connection.unref ??= unref;
+  connection.destroy = destroy;
   return connection;
 }

@@ -32,10 +32,11 @@ export async function runAbortable(
     // `abortQuietly` ignores unhandled abort errors only for this turn of the event loop. The handler may
     // later pass the aborted signal to new work, which checks it and fails at once. So each check of the
     // signal has such errors ignored again.
-    upstream.onSignalRead = () => {
+    const onSignalRead = () => {
       hasSeenAbort = true;
       ignoreAbortErrors();
     };
+    upstream.onSignalRead = onSignalRead;
   });
   try {
     await handler();

@@ -97,5 +97,7 @@ function disconnectAfter(response: ServerResponse): void {
   const setHeader = response.setHeader.bind(response);
   setHeader('Connection', 'close');
   // Proxies and event streams often set `keep-alive` themselves, and a busy client would then never leave.
-  response.setHeader = (name, value) => setHeader(name, /^connection$/i.test(name) ? 'close' : value);
+  const ownSetHeader: typeof setHeader = (name, value) =>
+    setHeader(name, /^connection$/i.test(name) ? 'close' : value);
+  response.setHeader = ownSetHeader;
 }

@@ -41,11 +41,6 @@ export class LazyUpstream {
     this.upstream?.forget();
   }
 
-  /** Call this after `forget` if the response is complete, so that nothing will abort the signal. */
-  settle(): void {
-    this.upstream?.settle();
-  }
-
   private create(): Upstream {
     this.upstream = new Upstream(this.lease, this.loss);
     this.onCreated?.(this.upstream);

@@ -1,12 +1,6 @@
-/**
- * Reports how many of the buffers that ended leases refer to are left after minor garbage collections alone.
- * A WeakRef cannot tell, since those collections treat it as strong. Needs `--expose-gc`.
- */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+/** Reports how many of the buffers that ended leases refer to are left after minor garbage collections alone. */
 import { Holdfast } from 'holdfast';
-
-const CALLS = 50;
-const BYTES = 1_000_000;
+import { CALLS, countLeft, newBuffer } from './young-garbage.mjs';
 
 const holdfast = Holdfast.inMemory({ ttlMs: 600_000 });
 const targets = {
@@ -15,25 +9,13 @@ const targets = {
   all: (name) => holdfast.all([`${name}:a`, `${name}:b`]),
 };
 
-async function buffersAfterMinorCollections() {
-  await nextTurn();
-  for (let i = 0; i < 3; i++) globalThis.gc({ type: 'minor' });
-  return process.memoryUsage().arrayBuffers / BYTES;
-}
-
 function work({ signal }) {
-  const buffer = new ArrayBuffer(BYTES);
+  const buffer = newBuffer();
   signal.addEventListener('abort', () => buffer);
 }
 
 const left = {};
-for (const [kind, targetOf] of Object.entries(targets)) {
-  left[kind] = 0;
-  for (let i = 0; i < CALLS; i++) {
-    const before = await buffersAfterMinorCollections();
-    await targetOf(`name:${i}`).use(work);
-    if ((await buffersAfterMinorCollections()) - before > 0.5) left[kind]++;
-  }
-}
+for (const [kind, targetOf] of Object.entries(targets))
+  left[kind] = await countLeft((i) => targetOf(`name:${i}`).use(work));
 await holdfast.close();
 process.send({ calls: CALLS, left });
