@@ -121,11 +121,10 @@ const dashboardList = (locks: number, size: Size): Case => ({
 export const TOOLS: readonly Case[] = [
   {
     name: 'holdfast run',
-    peer: "Node's start",
-    topology: 'none',
+    peer: 'a script with a Mutex and spawn',
     size: startsOf(8),
     ours: program((setup) => [NODE, CLI, 'run', 'job', ...serverOptions(setup), '--', 'true']),
-    theirs: program(() => [NODE, '-e', '']),
+    theirs: program(({ port }) => [NODE, pathOf('../run-worker.js'), String(port), 'true']),
   },
   ls('100 locks among 100,000 keys', seedOf(100, 100_000)),
   ls('100 locks among 100,000 released ones', seedReleased),
