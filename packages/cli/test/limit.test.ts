@@ -36,6 +36,20 @@ describe.each([
     expect((await cli(...suggestedIn(kept.stderr))).code).toBe(0);
     expect((await cli('ls', '--all')).stdout).not.toMatch(/LIMIT|OPERATOR/);
   });
+
+  test('limit tells an idle semaphore from the key that a removed limit has left', {
+    tags: ['extended'],
+  }, async () => {
+    const { cli, app } = await start();
+    for (const change of ['2', '--remove']) expect((await cli('limit', 'api', change)).code).toBe(0);
+    await app('lock').semaphore('api', { limit: 5 }).acquire();
+    for (const change of ['2', '--remove']) expect((await cli('limit', 'api', change)).code).toBe(64);
+
+    await app(false)
+      .semaphore('api', { limit: 5 })
+      .use(() => {});
+    for (const change of ['2', '3', '--remove']) expect((await cli('limit', 'api', change)).code).toBe(0);
+  });
 });
 
 describe('without --prefix, limit', { tags: ['extended'] }, () => {
