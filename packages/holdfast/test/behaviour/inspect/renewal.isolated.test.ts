@@ -1,6 +1,7 @@
 /** `inspect()` judges each lease by its terms, throughout its life. The leases are in memory, in simulated time. */
 import { describe, expect, test } from 'vitest';
 import { Holdfast, type Lease, type LeaseOptions, MemoryServer } from '../../../src/index.ts';
+import { renewalOf } from '../../../src/protocol/terms.ts';
 import { inSimulatedTime } from '../../model/time.ts';
 
 const KINDS = {
@@ -74,4 +75,12 @@ describe.each(Object.entries(KINDS))('a %s', (_, kind) => {
     const all = [{}, { maxHoldMs: 900_000 }, { renewEveryMs: 500_000 }];
     expect(await Promise.all(all.map(ttlOf))).toEqual([605_000, undefined, undefined]);
   });
+});
+
+test('the rounding of an expiry does not change the state of a dead holder with a maxHoldMs of 15 s', () => {
+  const terms = { ttlMs: 15_000, everyMs: 3_333, lastsMs: 20_000 };
+  const states = [7_999, 8_000, 8_001].map(
+    (remainingMs) => renewalOf({ terms, heldForMs: 7_000, remainingMs }).state,
+  );
+  expect(states).toEqual(['missed', 'missed', 'missed']);
 });
