@@ -74,7 +74,12 @@ describe.concurrent('the order', () => {
           holdfast.semaphore('total', { limit: 3 }),
         ]),
     });
-    const blocker = await parkBehindTotal(app, ['a', 'b'], 20, 2, 3);
+    const total = app.outside.semaphore('total', { limit: 3 });
+    const blocker = await total.acquire(3);
+    await app.park(20, { name: 'a' });
+    await app.park(20, { name: 'b' });
+    // There may be a fourth: a job that has stepped aside returns to the front, and the one behind keeps waiting.
+    await app.until('3 waiters of the total', async () => (await total.inspect()).queueLength >= 3);
     await blocker.release();
     await app.completed(40);
     expect(app.runs.slice(0, 20).filter(({ name }) => name === 'b').length).toBeGreaterThan(4);
