@@ -63,6 +63,12 @@ test.for<[Files, string]>([
   [js("{ condition: 'NX', expiration: { value: 900, type: 'PX' } }"), "'PX', 900,"],
   [python('ex=timedelta(minutes=15)'), 'ex=timedelta(minutes=15)'],
   [python('ex=None, px=9000'), 'px=9000'],
+  [python('px=timedelta(milliseconds=1500)'), 'px=timedelta(milliseconds=1500)'],
+  [python('px=timedelta(minutes=1).seconds * 1000'), 'px=timedelta(minutes=1).seconds * 1000'],
+  [
+    java('jedis.set(…, SetParams.setParams().nx().ex(Duration.ofHours(1).toMinutes() * 60))'),
+    'ex(Duration.ofHours(1).toMinutes() * 60)',
+  ],
   [python('900'), 'ex=900'],
   [
     java('jedis.set(…, SetParams.setParams().nx().px(TimeUnit.MINUTES.toMillis(15)))'),

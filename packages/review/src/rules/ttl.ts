@@ -31,15 +31,17 @@ export function ttlOf(expiry: Expiry | undefined, language: Language): Ttl {
   );
 }
 
-function inAllForms({ amount: given, unit }: Expiry, language: Language, caveat: string): Ttl {
+function inAllForms({ amount: given, unit, isPrecise }: Expiry, language: Language, caveat: string): Ttl {
   const amount = inLanguage(given, language);
   const isNumber = /^\d+$/.test(amount);
   const term = /[^\w.$@:]/.test(amount.replace(/\([^()]*\)|->/g, '')) ? `(${amount})` : amount;
   if (unit === 'duration') {
     const ms = durationToMs(term, language);
     // redis-py and Django take a `timedelta` or a number.
-    if (language === 'python')
-      return { option: 'ex', amount, ms, seconds: `${term}.total_seconds()`, duration: amount, caveat };
+    if (language === 'python') {
+      const option = isPrecise ? 'px' : 'ex';
+      return { option, amount, ms, seconds: `${term}.total_seconds()`, duration: amount, caveat };
+    }
     return { option: 'px', amount: ms, ms, seconds: `${ms} / 1000`, duration: amount, caveat };
   }
   const duration = toDuration(amount, unit, language);

@@ -29,7 +29,8 @@ export function expiryOf(command: Command, language: Language): Expiry | undefin
   const [first, second] = named ? [named] : amounts;
   const amount = first && written(first.value);
   if (first === undefined || !amount) return undefined;
-  if (isDuration(amount)) return { amount, unit: 'duration' };
+  if (isDuration(amount))
+    return { amount, unit: 'duration', isPrecise: unitNamed(first.name ?? '') === 'ms' };
   if (second && /java|kotlin/.test(language)) return withJavaUnit(amount, written(second.value));
   const flag = options.map(({ value }) => flagOf(value)).find(Boolean);
   const unit =
@@ -80,7 +81,8 @@ function impliedUnit(
 
 const MAKES_DURATION = /\b(Duration\.of|TimeSpan\b|time\.[A-Z]|timedelta\()/;
 /** `toMillis()`, `TotalSeconds`, `Seconds()`, or a division by a unit. */
-const MAKES_NUMBER = /\.(to|get|total_?)(millis|seconds)|\.(milli)?seconds\(\)|\//i;
+const MAKES_NUMBER =
+  /\.(to|get|total_?)(millis|seconds|minutes|hours|days)|\.(milli)?seconds\(\)|\)\.seconds\b|\//i;
 
 const isDuration = (source: string): boolean => MAKES_DURATION.test(source) && !MAKES_NUMBER.test(source);
 
