@@ -14,6 +14,18 @@ export async function glaze(redis, token, db, res, next, callback, done, onGlaze
   }
 }`,
 });
+/** Nothing else is awaited under the lock. */
+const alone = (work: string, helpers = ''): Files => ({
+  'a.ts': `${helpers}
+export async function glaze(redis, token, db, pot, next) {
+  if (!(await redis.set('lock:pot', token, 'PX', 900, 'NX'))) return;
+  try {
+    ${work}
+  } finally {
+    await redis.eval(${UNLOCK}, 1, 'lock:pot', token);
+  }
+}`,
+});
 const inCallback = (work: string): Files => ({
   'a.js': `async function withLock(token, work) {
   if (!(await redis.set('lock:pot', token, 'PX', 900, 'NX'))) return;
@@ -85,6 +97,9 @@ test.for<Example>([
   [python, 'return store(pot)', 'async def store(pot): disk.write(pot)'],
   [csharp, 'return db.SaveAsync(pot);'],
   [csharp, 'return Store(pot);', 'async Task Store(Pot pot) { await disk.Flush(); }'],
+  [js, 'return releaseFunds(pot);', 'async function releaseFunds(pot) { await bank.pay(pot); }'],
+  [js, 'return extendWarranty(pot);', 'async function extendWarranty(pot) { await disk.write(pot); }'],
+  [csharp, 'return db.UnlockAccountAsync(pot);'],
 ])('a promise that is returned is a certain finding (%#)', check(['released-early certain']));
 
 test.for<Example>([
@@ -107,6 +122,9 @@ test.for<Example>([
   [semaphore, 'return db.pots.update(pot);'],
   [python, 'return db.update(pot)'],
   [csharp, 'pot.Parts.ForEach(async part => await Dip(part));'],
+  [js, 'return db.freeSamples.insert(pot);'],
+  [alone, 'return db.transaction(async (tx) => { await tx.extendWarranty(pot); });'],
+  [alone, 'return next(pot);'],
 ])('a probable promise that outlives the lock is a likely finding (%#)', check(['released-early likely']));
 
 test.for<Example>([
@@ -131,6 +149,11 @@ test.for<Example>([
   [python, 'db.update(pot)'],
   [csharp, '_ = db.SaveAsync(pot);'],
   [csharp, 'Task.Run(() => Store(pot));'],
+  [js, "return otherRedis.set('last-pot', pot.id);"],
+  [js, 'return db.logPayment(pot);'],
+  [alone, "return photoOf(pot).toFile('pot.png');"],
+  [alone, 'return db.queue.push(pot);'],
+  [alone, 'return surveyResponse.save();'],
 ])('a call that may outlive the lock is a doubt (%#)', check(['note']));
 
 test.for<Example>([
@@ -171,6 +194,13 @@ test.for<Example>([
   [csharp, 'return Ok(pot);'],
   [csharp, 'db.Add(pot); return db.SaveAsync(pot).Result;'],
   [csharp, 'await Task.WhenAll(pot.Parts.Select(async part => await Dip(part)));'],
+  [csharp, 'var task = Task.Run(() => Dip(pot)); task.Wait(); return task;'],
+  [js, 'brush.dispose();'],
+  [js, 'await c.env.store.put(pot); return c.json(pot);'],
+  [js, 'redisLock.extend(900); await dip(pot);'],
+  [js, 'if (pot.isDone) return releaseLock(); await dip(pot);'],
+  [alone, 'console.log(pot); dipSync(pot); return JSON.stringify(pot);'],
+  [alone, "dipSync(pot); return next(new NotFound('pot'));"],
 ])('work that has ended, and an outcome that is passed on, are cleared (%#)', check([]));
 
 test.for(['return glaze(token);', 'return countRefusal();'])('a refused caller may %s', async (refusal) => {

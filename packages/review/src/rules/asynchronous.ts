@@ -7,8 +7,11 @@ import { localsIn } from '../syntax/walk.ts';
 import { ACQUIRE, LOCK, SENDS_MESSAGE, words } from '../vocabulary.ts';
 import { CALLBACK, CHAINS, isAwaited, nestings, useOf } from './unawaited.ts';
 
-/** `perhaps`: the call was not followed, and nothing speaks for or against it. */
-export type Likelihood = 'yes' | 'probably' | 'perhaps' | 'no';
+/**
+ * `perhaps`: the call was not followed, and nothing speaks for or against it. `hardly`: it stands where the work
+ * would, and only its name speaks against it.
+ */
+export type Likelihood = 'yes' | 'probably' | 'perhaps' | 'hardly' | 'no';
 
 /** Where a call stands. */
 export interface Context {
@@ -33,14 +36,18 @@ export function isAsynchronous(call: Call, context: Context): Likelihood {
     return 'yes';
   if (language === 'csharp') return call.name.endsWith('Async') ? 'yes' : 'no';
   if (STARTS_IN_BACKGROUND.test(call.name)) return 'probably';
-  if (!isJavaScript(language)) return !isSynchronous(call, fn) && isLikeAwaited(call, fn) ? 'probably' : 'no';
-  return inJavaScript(call, context, parameter !== undefined);
+  if (isJavaScript(language)) return inJavaScript(call, context, parameter !== undefined);
+  return !isSynchronous(call, fn) && !seemsSynchronous(call, fn) && isLikeAwaited(call, fn)
+    ? 'probably'
+    : 'no';
 }
 
 function inJavaScript(call: Call, { fn, awaitsOther }: Context, isParameter: boolean): Likelihood {
   if (call.makes) return call.name === 'Promise' ? 'probably' : 'no';
   if (CHAINS.test(call.name)) return 'yes';
   if (isSynchronous(call, fn)) return 'no';
+  if (CONVERTS_OR_LISTENS.test(call.name) && isLikeAwaited(call, fn)) return 'hardly';
+  if (seemsSynchronous(call, fn)) return awaitsOther ? 'no' : 'hardly';
   if (isLikeAwaited(call, fn) || runsAsynchronousCallback(call, fn)) return 'probably';
   if (ARRAY_OR_STRING_METHOD.test(call.name)) return 'no';
   // Code that locks across processes nearly always waits for something. If it awaits nothing else, this is it.
@@ -66,13 +73,15 @@ function passesOutcome({ of, name, args: [first] }: Call, { awaitsOther }: Conte
   const value = first?.value;
   if (value === undefined || !AMBIGUOUS_CALLBACK.test(name)) return false;
   const isError = 'name' in value && ERROR.test(value.name);
-  return name === 'next' || isError || (value.is === 'constant' && value.value === null);
+  // Middleware passes its request on to the work, as in `next(request)`.
+  const passesRequest = !awaitsOther && value.is === 'name';
+  return (name === 'next' && !passesRequest) || isError || (value.is === 'constant' && value.value === null);
 }
 
 const BUILT_IN =
   /^(JSON|Math|Object|Array|String|Number|BigInt|Boolean|Date|Promise|Buffer|structuredClone|assert|setInterval|clear(Interval|Timeout))$/;
 const CONVERTS_OR_LISTENS =
-  /^((to|is|has|log|format|parse|serialize)([A-Z_]\w*)?|on|once|off|emit|(add|remove)\w*Listener|unref|\w+Sync)$/;
+  /^((to|is|has|log|format|parse|serialize)([A-Z_]\w*)?|on|once|off|emit|(add|remove)\w*Listener|unref)$/;
 /** Without those that are also common names for a query, such as `find`. */
 const ARRAY_OR_STRING_METHOD =
   /^(map|flatMap|forEach|filter|reduce|some|every|includes|slice|splice|concat|join|split|sort|reverse|at|trim|shift|unshift|pop)$/;
@@ -80,8 +89,12 @@ const RESPONSE = /^(res|resp|reply|response|\w*Response)$/;
 /** The context of a request also leads to the application's services. */
 const REQUEST_CONTEXT = /^(c|ctx|context|h)$/;
 
-/** A function of the language, a conversion, a log entry, a response, or a change of a collection in memory. */
-function isSynchronous(call: Call, fn: Fn): boolean {
+/** A function of the language, or a change of a collection in memory. */
+const isSynchronous = (call: Call, fn: Fn): boolean =>
+  BUILT_IN.test(pathOf(call)[0] ?? '') || /\wSync$/.test(call.name) || isCollection(call.of, fn);
+
+/** It is named like a conversion, a log entry or a response. */
+function seemsSynchronous(call: Call, fn: Fn): boolean {
   const path = pathOf(call);
   const [root = '', second = ''] = path;
   // A queue also has a `push`, and a table a `count`.
@@ -89,11 +102,9 @@ function isSynchronous(call: Call, fn: Fn): boolean {
     isLogging(call.name, call.of && unknown(path.slice(0, -1).join('.'))) && !isLikeAwaited(call, fn);
   return (
     logs ||
-    BUILT_IN.test(root) ||
     CONVERTS_OR_LISTENS.test(call.name) ||
     RESPONSE.test(root) ||
-    (REQUEST_CONTEXT.test(root) && SENDS_MESSAGE.test(words(second))) ||
-    isCollection(call.of, fn)
+    (REQUEST_CONTEXT.test(root) && SENDS_MESSAGE.test(words(second)))
   );
 }
 
