@@ -3,6 +3,8 @@
 -- KEYS[1] prefix  of the lines' keys
 -- ARGV[1] jobId
 -- ARGV[2] wantedDepth  the position of that line among the job's lines, from 1
+-- ARGV[3…] the positions of the earlier lines in which it gives up its place. A throttle has changed the
+--   order of the parts, so the job waits without their permits
 -- Returns {the jobs to call, 1 if the job is due or else 0}
 local prefix = KEYS[1]
 local jobId, wantedDepth = ARGV[1], ARGV[2]
@@ -16,4 +18,12 @@ local depth = math.min(tonumber(wantedDepth), #place.lines)
 leaveLines(queue, jobId, place, depth)
 local isDue = advance(queue, jobId, place, depth, isInFront(queue, jobId, place))
 if not isDue then redis.call('zrem', queue.calls, jobId) end
+for i = 3, #ARGV do
+  local overtaken = tonumber(ARGV[i])
+  if overtaken < place.depth then
+    local line = place.lines[overtaken]
+    redis.call('zrem', queue.line .. line[1], jobId)
+    callFront(queue, line[1], line[2])
+  end
+end
 return { queue.called, isDue and 1 or 0 }

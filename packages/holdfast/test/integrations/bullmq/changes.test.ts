@@ -104,6 +104,45 @@ describe.concurrent('a backlog keeps moving', () => {
     expect(app.failures).toEqual([]);
   });
 
+  test('beside a throttled tenant whose plan is above the total', async () => {
+    await using app = await startApp();
+    await app.outside.semaphore('big').setLimit(1);
+    await app.startWorker();
+    const big = { name: 'big', limit: 10, total: 3, until: 'relief' };
+    await app.add(1, big);
+    await app.until('the first job', () => app.runs.length === 1);
+    await app.park(5, big);
+    await app.waiters(3, 'big', 'semaphore');
+    await app.add(4, { name: 'small', total: 3, ms: 100 });
+    await app.completed(4);
+    app.open('relief');
+    await app.completed(10);
+    expect(app.peaks).toMatchObject({ big: 1, small: 1 });
+    await app.noKeysLeft();
+  });
+
+  test('beside jobs that need more permits than a throttle allows', async () => {
+    await using app = await startApp();
+    await app.outside.semaphore('heavy').setLimit(1);
+    const blocker = await app.outside.semaphore('total', { limit: 3 }).acquire(3);
+    await app.startWorker({
+      lockOf: ({ data: { name, limit = 1 } }, holdfast) =>
+        holdfast.all([
+          { semaphore: holdfast.semaphore(name, { limit }), permits: limit },
+          { semaphore: holdfast.semaphore('total', { limit: 3 }), permits: 3 },
+        ]),
+    });
+    await app.park(1, { name: 'first' });
+    await app.waiters(1, 'total', 'semaphore');
+    await app.park(1, { name: 'heavy', limit: 2 });
+    await app.park(3, { name: 'small' });
+    await blocker.release();
+    await app.completed(4);
+    await app.outside.semaphore('heavy').removeLimit();
+    await app.completed(5);
+    expect(app.failures).toEqual([]);
+  });
+
   test('beside workers without locked()', EXTENDED, async () => {
     await using app = await startApp();
     const { blocker, process } = await withBacklog(app, 30);
