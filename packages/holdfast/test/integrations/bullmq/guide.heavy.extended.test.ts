@@ -166,7 +166,9 @@ test('20 jobs start in a second, also while earlier ones still run', async () =>
 
 test("unpark() promotes the parked jobs, and not the application's own", async () => {
   await using app = await start('worker.js');
-  await app.queue.add('export', { tenant: 'later' }, { delay: 5_400_123 });
+  const later = await app.queue.add('export', { tenant: 'later' }, { delay: 5_400_123 });
+  // As after a failed attempt whose backoff has jitter.
+  await app.server.command('HSET', app.queue.toKey(String(later.id)), 'ats', 1);
   await app.add(Array(9).fill('a'));
   await app.reach({ active: 2, delayed: 8 });
   await app.worker.kill9();
