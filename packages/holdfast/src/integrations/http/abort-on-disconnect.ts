@@ -25,6 +25,9 @@ export async function runAbortable(
   let hasClientLeft = false;
   // Only a check after the abort counts, since an earlier one has let the handler carry on.
   let hasSeenAbort = false;
+  // With Koa 4 and a `pipeline`, one more listener for `close` would make Node warn of a leak.
+  const maxListeners = response.getMaxListeners?.();
+  if (maxListeners > 0) response.setMaxListeners(maxListeners + 1);
   const stopWatching = onResponseEnd(response, () => {
     if (!isUnfinished(response) || upstream.loss.lost) return;
     hasClientLeft = !isClosedByProgram();
