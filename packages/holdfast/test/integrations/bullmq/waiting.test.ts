@@ -15,9 +15,7 @@ async function parkBehindTotal(app: App, names: string[], each: number, limit: n
     added += (await app.queue.addBulk(jobs.slice(added, added + 1_000))).length;
     await app.delayed(added);
   }
-  // There can be more, since a job that has stepped aside returns to the front.
-  const waiters = async () => (await app.outside.semaphore('total').inspect()).queueLength;
-  await app.until(`${total} waiters`, async () => (await waiters()) >= total);
+  await app.waiters(total, 'total', 'semaphore');
   return blocker;
 }
 
