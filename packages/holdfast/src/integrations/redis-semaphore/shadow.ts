@@ -8,7 +8,7 @@
  * shadows.
  */
 import { classify, isPermissionMissing } from '../../failure/classify.ts';
-import { MAX_TTL_MS } from '../../options/values.ts';
+import { MAX_LOCK_TTL_MS } from '../../options/values.ts';
 import { type Connection, sha1 } from '../drop-in/connection.ts';
 import { NotOurs } from '../drop-in/handle.ts';
 import type { Servers } from '../drop-in/servers.ts';
@@ -128,7 +128,8 @@ export class Shadow {
 
   private async run(connection: Connection, operation: Operation): Promise<void> {
     const { key, moreArgs } = this.place;
-    const args = [this.member, String(Math.min(this.ttlMs, MAX_TTL_MS)), ...moreArgs(), operation];
+    // The lease's cap of a day does not apply, since the TTL also expires the original's permits in this key.
+    const args = [this.member, String(Math.min(this.ttlMs, MAX_LOCK_TTL_MS)), ...moreArgs(), operation];
     const server = trafficOf(connection);
     let reply: unknown = 1;
     server.unanswered++;

@@ -14,6 +14,7 @@ import { type Any, ORIGINALS, OURS, permitOf, useWorlds } from './support.ts';
 
 const [original, dropIn] = [ORIGINALS.semaphore, OURS.semaphore];
 const LONG = 600_000;
+const DAY = 86_400_000;
 const newWorld = useWorlds();
 
 describe.each([1, 3])('on %i server(s)', (count) => {
@@ -118,6 +119,18 @@ describe.each([1, 3])('on %i server(s)', (count) => {
     }
     expect(await world.redis.get('semaphore:b')).toBe('mine');
   });
+});
+
+test("the original's permits outlast a day if their lockTimeout does", async () => {
+  await using world = await newWorld();
+  const of = (library: Any) => permitOf(library, world.clients, 'api', 2, { lockTimeout: 7 * DAY });
+  await of(original).acquire();
+  // The score is the time of the last renewal, so this one is now two days old.
+  const [member = ''] = await world.redis.zrange('semaphore:api', '0', '0');
+  await world.redis.zincrby('semaphore:api', -2 * DAY, member);
+  const got = [await of(dropIn).tryAcquire(), await of(dropIn).tryAcquire(), await of(original).tryAcquire()];
+  expect(got).toEqual([true, false, false]);
+  expect(await world.redis.pttl('semaphore:api')).toBeGreaterThan(6 * DAY);
 });
 
 test("Holdfast's own semaphore stays intact if it has the original's key", async () => {
