@@ -3,7 +3,7 @@
  *
  * Every due job has a *call* with a deadline. A process extends the calls of the jobs that it attends to. Any
  * other call becomes overdue, and the next sweep of any process checks on its job. That repairs whatever a
- * crash or a failed command has left half done, so nothing here is retried.
+ * crash or a failed command has left half done, so only `unpark` retries.
  */
 import type { Queue } from 'bullmq';
 import { inRootContext } from '../../util/background.ts';
@@ -39,6 +39,22 @@ export class Dispatcher {
     return this.inBackground(async () => {
       if (await this.promoteOrDrop(jobId, reason)) this.hurry(jobId);
     });
+  }
+
+  /**
+   * Promotes a parked job as soon as the queue's Redis answers. It is for a job that may have no call, since
+   * another process can remove its place while this one is cut off.
+   */
+  async unpark(jobId: string): Promise<void> {
+    let isDone = false;
+    while (!isDone) {
+      await pause(SWEEP_MS, undefined, false);
+      if (this.queue.closing) return;
+      await this.inBackground(async () => {
+        await promote(await this.queue.getJob(jobId));
+        isDone = true;
+      });
+    }
   }
 
   /** Keeps the job's call from becoming overdue until `work` has settled. */

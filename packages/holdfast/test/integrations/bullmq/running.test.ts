@@ -13,6 +13,7 @@ import { describe, expect, expectTypeOf, test } from 'vitest';
 import { aborted, startServer, temporaryFolder } from '../../../../testkit/src/index.ts';
 import { Holdfast, type Lease, type LeaseSet, type SemaphoreLease } from '../../../src/index.ts';
 import { locked } from '../../../src/integrations/bullmq/index.ts';
+import { Lines } from '../../../src/integrations/bullmq/lines.ts';
 import { type App, type Data, lockOf, startApp } from './app.ts';
 
 describe.concurrent('a job that has waited', () => {
@@ -365,6 +366,32 @@ describe.concurrent('a fault postpones jobs, and the Queue emits it', () => {
     await app.until('a second fetch', async () => Number((await app.queue.getJob('1'))?.attemptsStarted) > 1);
     expect(app.errors[0]?.message).toContain('NOPERM');
     await grant('+@scripting');
+    await app.completed(1);
+    expect(app.failures).toEqual([]);
+  });
+
+  test('if the Queue fails while the job is being parked, and its place has been removed', async () => {
+    await using app = await startApp();
+    const grant = (rule: string) => app.server.command('ACL', 'SETUSER', 'jobs', 'on', '>test', '~*', rule);
+    await grant('+@all');
+    const blocker = await app.outside.lock('acme').acquire();
+    await app.startWorker({
+      queue: app.newQueue({ connection: { ...app.connection, username: 'jobs', password: 'test' } }),
+      lockOf(job, holdfast) {
+        const moveToDelayed = job.moveToDelayed.bind(job);
+        job.moveToDelayed = async (...args) => {
+          await grant('-@all');
+          // Another process does this if the worker is cut off for longer than the deadline of a call.
+          await new Lines(app.queue, { call() {}, hurry() {} }).leave(job.id as string, 'overdue');
+          await blocker.release();
+          await moveToDelayed(...args);
+        };
+        return holdfast.lock('acme');
+      },
+    });
+    await app.park(1, { name: 'acme' });
+    await app.until('several failed commands', () => app.errors.length >= 4);
+    await grant('+@all');
     await app.completed(1);
     expect(app.failures).toEqual([]);
   });
