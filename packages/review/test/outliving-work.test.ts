@@ -100,31 +100,29 @@ test.for<Example>([
   [js, 'return releaseFunds(pot);', 'async function releaseFunds(pot) { await bank.pay(pot); }'],
   [js, 'return extendWarranty(pot);', 'async function extendWarranty(pot) { await disk.write(pot); }'],
   [csharp, 'return db.UnlockAccountAsync(pot);'],
+  [python, 'return asyncio.gather(*[dip(part) for part in pot.parts])'],
 ])('a promise that is returned is a certain finding (%#)', check(['released-early certain']));
 
 test.for<Example>([
-  [js, 'return db.pots.update(pot);'],
-  [js, 'return db.shelves.where({ id: 1 }).update(pot);'],
-  [js, 'return pot.isNew ? db.pots.insert(pot) : null;'],
-  [js, 'const saved = db.pots.update(pot); return saved;'],
   [js, 'await dip(pot.lid); return dip(pot);'],
   [js, 'return step(pot);'],
   [js, 'pot.parts.forEach(async (part) => { await dip(part); });'],
-  [js, 'pot.parts.forEach(async (part) => db.parts.update(part)); await db.flush();'],
   [js, 'pot.parts.forEach((part) => store(part));', 'async function store(part) { await disk.write(part); }'],
   [js, 'pot.parts.forEach(store);', 'async function store(part) { await disk.write(part); }'],
   [js, 'pot.parts.map(async (part) => { await dip(part); });'],
   [js, 'return pot.parts.map(async (part) => { await dip(part); });'],
-  [js, 'dipAll(pot);', 'function dipAll(pot) { pot.parts.forEach(async (part) => { await dip(part); }); }'],
   [inCallback, 'pot.parts.forEach(async (part) => { await dip(part); });'],
   [inRedlock, 'pot.parts.forEach(async (part) => { await dip(part); });'],
-  [withoutTry, 'const saved = db.pots.update(pot); RELEASE; return saved;'],
-  [semaphore, 'return db.pots.update(pot);'],
-  [python, 'return db.update(pot)'],
   [csharp, 'pot.Parts.ForEach(async part => await Dip(part));'],
-  [js, 'return db.freeSamples.insert(pot);'],
   [alone, 'return db.transaction(async (tx) => { await tx.extendWarranty(pot); });'],
   [alone, 'return next(pot);'],
+  [js, 'return db.pots.find(2);'],
+  [js, 'const other = db.pots.find(2); return other;'],
+  [withoutTry, 'const other = db.pots.find(2); RELEASE; return other;'],
+  [semaphore, 'return db.pots.find(2);'],
+  [python, 'return db.find(2)'],
+  [alone, 'return db.freeSamples.insert(pot);'],
+  [alone, 'return resolve(pot);', "import { resolve } from 'tickets';"],
 ])('a probable promise that outlives the lock is a likely finding (%#)', check(['released-early likely']));
 
 test.for<Example>([
@@ -154,6 +152,21 @@ test.for<Example>([
   [alone, "return photoOf(pot).toFile('pot.png');"],
   [alone, 'return db.queue.push(pot);'],
   [alone, 'return surveyResponse.save();'],
+  [js, 'return db.pots.update(pot);'],
+  [js, 'return db.shelves.where({ id: 1 }).update(pot);'],
+  [js, 'return pot.isNew ? db.pots.insert(pot) : null;'],
+  [js, 'const saved = db.pots.update(pot); return saved;'],
+  [js, 'pot.parts.forEach(async (part) => db.parts.update(part)); await db.flush();'],
+  [js, 'dipAll(pot);', 'function dipAll(pot) { pot.parts.forEach(async (part) => { await dip(part); }); }'],
+  [withoutTry, 'const saved = db.pots.update(pot); RELEASE; return saved;'],
+  [semaphore, 'return db.pots.update(pot);'],
+  [python, 'return db.update(pot)'],
+  [js, 'return db.freeSamples.insert(pot);'],
+  [js, 'return onGlazed(pot);'],
+  [js, 'return resolve(pot);', "import { resolve } from 'tickets';"],
+  [js, 'return resolve(pot);', "const { resolve } = require('tickets');"],
+  [js, 'return onFired(pot);', 'async function onFired(pot) { await disk.write(pot); }'],
+  [alone, 'return callback(null);'],
 ])('a call that may outlive the lock is a doubt (%#)', check(['note']));
 
 test.for<Example>([
@@ -181,7 +194,6 @@ test.for<Example>([
   [js, 'return callback(null, pot);'],
   [js, 'callback(undefined, pot);'],
   [js, 'return done();'],
-  [js, 'return onGlazed(pot);'],
   [
     js,
     'const timer = setInterval(async () => { await beat(); }, 300); await dip(pot); clearInterval(timer);',
@@ -201,7 +213,34 @@ test.for<Example>([
   [js, 'if (pot.isDone) return releaseLock(); await dip(pot);'],
   [alone, 'console.log(pot); dipSync(pot); return JSON.stringify(pot);'],
   [alone, "dipSync(pot); return next(new NotFound('pot'));"],
+  [js, 'onGlazed(pot);'],
+  [python, 'await asyncio.gather(*[dip(part) for part in pot.parts])'],
+  [python, 'return on_glazed(pot)'],
 ])('work that has ended, and an outcome that is passed on, are cleared (%#)', check([]));
+
+test.for<Example>([
+  [
+    csharp,
+    'return Parts(pot);',
+    'async IAsyncEnumerable<Part> Parts(Pot pot) { foreach (var part in pot.Parts) { await Task.Yield(); yield return part; } }',
+  ],
+  [js, 'pot.parts.forEach((part) => queue.add(async () => { await dip(part); }));\nawait queue.onIdle();'],
+  [
+    inCallback,
+    'pot.parts.forEach((part) => queue.add(async () => { await dip(part); }));\nreturn queue.onIdle();',
+  ],
+  [js, 'await new Promise((end) => { async.each(pot.parts, async (part) => { await dip(part); }, end); });'],
+  [js, 'await new Promise((end) => async.each(pot.parts, async (part) => { await dip(part); }, end));'],
+  [
+    js,
+    'await new Promise((end) => { let left = 3; pot.parts.forEach(async (part) => { await dip(part); if (--left === 0) end(); }); });',
+  ],
+  [js, 'const ended = db.cursor().forEach(async (part) => { await dip(part); });\nawait ended;'],
+  [inCallback, 'return db.cursor().forEach(async (part) => { await dip(part); });'],
+  [js, 'return db.getStats();'],
+  [js, 'pot.parts.forEach((part) => db.remember(part));'],
+  [python, 'return db.get_stats()'],
+])('code that may well be correct is a doubt, which fails no build (%#)', check(['note']));
 
 test.for(['return glaze(token);', 'return countRefusal();'])('a refused caller may %s', async (refusal) => {
   const verdict = await verdictOn({

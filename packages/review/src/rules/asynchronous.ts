@@ -1,4 +1,5 @@
 /** Whether a call goes on after it has returned: it gives a promise, a coroutine or a task. */
+import { importedAs } from '../analysis/symbols/exits.ts';
 import { isLogging } from '../analysis/values/builtins.ts';
 import { COLLECTION } from '../analysis/values/collection.ts';
 import { unknown } from '../analysis/values/value.ts';
@@ -8,10 +9,10 @@ import { ACQUIRE, LOCK, SENDS_MESSAGE, words } from '../vocabulary.ts';
 import { CALLBACK, CHAINS, isAwaited, nestings, useOf } from './unawaited.ts';
 
 /**
- * `perhaps`: the call was not followed, and nothing speaks for or against it. `hardly`: it stands where the work
- * would, and only its name speaks against it.
+ * `plausibly`: something speaks for it, but correct code can look the same. `perhaps`: the call was not followed,
+ * and nothing speaks for or against it. `hardly`: it stands where the work would, and only its name speaks against it.
  */
-export type Likelihood = 'yes' | 'probably' | 'perhaps' | 'hardly' | 'no';
+export type Likelihood = 'yes' | 'probably' | 'plausibly' | 'perhaps' | 'hardly' | 'no';
 
 /** Where a call stands. */
 export interface Context {
@@ -21,25 +22,35 @@ export interface Context {
 }
 
 /** These match the receiver and the name, joined by dots. */
-const MAKES_PROMISE = /^(Promise\.(all|allSettled|race|any)|Task\.(Run|When\w+|Factory\.StartNew))$/;
+const MAKES_PROMISE =
+  /^(Promise\.(all|allSettled|race|any)|asyncio\.gather|Task\.(Run|When\w+|Factory\.StartNew))$/;
 /** Code may hold a lock only to start such a task once. */
 const STARTS_IN_BACKGROUND = /^(create_task|ensure_future|run_in_executor)$/;
 const ASYNCHRONOUS_TYPE = /Promise|Awaitable|Coroutine|^Func<.*Task\b/;
 
 export function isAsynchronous(call: Call, context: Context): Likelihood {
+  const likelihood = asWork(call, context);
+  if (likelihood === 'no' || !seemsToPassOutcome(call, context)) return likelihood;
+  if (passesError(call)) return 'no';
+  if (likelihood === 'yes') return 'plausibly';
+  // A handler such as `onTick` may be the last step of the work, and any callback may be the only one.
+  return HANDLER.test(call.name) || !context.awaitsOther ? 'hardly' : 'no';
+}
+
+function asWork(call: Call, context: Context): Likelihood {
   const { fn } = context;
   const { language } = fn.unit;
   const parameter = call.of ? undefined : fn.parameters.find(({ name }) => name === call.name);
-  if (passesOutcome(call, context)) return 'no';
+  // It runs when the caller iterates, but it may only hand out what was read under the lock.
+  if (call.callee === 'iterator') return 'plausibly';
   if (call.callee) return call.callee === 'async' ? 'yes' : 'no';
   if (ASYNCHRONOUS_TYPE.test(parameter?.type ?? '') || MAKES_PROMISE.test(pathOf(call).join('.')))
     return 'yes';
   if (language === 'csharp') return call.name.endsWith('Async') ? 'yes' : 'no';
   if (STARTS_IN_BACKGROUND.test(call.name)) return 'probably';
   if (isJavaScript(language)) return inJavaScript(call, context, parameter !== undefined);
-  return !isSynchronous(call, fn) && !seemsSynchronous(call, fn) && isLikeAwaited(call, fn)
-    ? 'probably'
-    : 'no';
+  if (isSynchronous(call, fn) || seemsSynchronous(call, fn) || !isLikeAwaited(call, fn)) return 'no';
+  return isAwaitedElsewhere(call, fn) ? 'probably' : 'plausibly';
 }
 
 function inJavaScript(call: Call, { fn, awaitsOther }: Context, isParameter: boolean): Likelihood {
@@ -48,7 +59,10 @@ function inJavaScript(call: Call, { fn, awaitsOther }: Context, isParameter: boo
   if (isSynchronous(call, fn)) return 'no';
   if (CONVERTS_OR_LISTENS.test(call.name) && isLikeAwaited(call, fn)) return 'hardly';
   if (seemsSynchronous(call, fn)) return awaitsOther ? 'no' : 'hardly';
-  if (isLikeAwaited(call, fn) || runsAsynchronousCallback(call, fn)) return 'probably';
+  const callback = callbackOf(call, fn);
+  if (isAwaitedElsewhere(call, fn) || callback === 'yes') return 'probably';
+  // A service can have methods of both kinds, such as `db.update()` and `db.getStats()`.
+  if (isLikeAwaited(call, fn) || callback === 'plausibly') return awaitsOther ? 'plausibly' : 'probably';
   if (ARRAY_OR_STRING_METHOD.test(call.name)) return 'no';
   // Code that locks across processes nearly always waits for something. If it awaits nothing else, this is it.
   return !awaitsOther || (isParameter && !AMBIGUOUS_CALLBACK.test(call.name)) ? 'probably' : 'perhaps';
@@ -63,19 +77,32 @@ export function pathOf(code: Code | undefined): string[] {
 
 /** Koa's `next()` and the `callback` of `withLock(key, callback)` are the work, and others only report its end. */
 const AMBIGUOUS_CALLBACK = /^(cb|next)$|callback$/i;
+const HANDLER = /^on[A-Z]/;
 const ERROR = /^(e|ex)$|err(or)?$|exception$/i;
 
 /** `next(error)`, `callback(null, result)`, `done()`, or `onSuccess(result)` after the work. */
-function passesOutcome({ of, name, args: [first] }: Call, { awaitsOther }: Context): boolean {
+function seemsToPassOutcome(call: Call, { fn, awaitsOther }: Context): boolean {
+  const { of, name, args } = call;
   if (of !== undefined || !(CALLBACK.test(name) || name === 'reject')) return false;
+  if (importedAs(name, true, fn.unit) !== undefined && !isVariable(name, fn)) return false;
   if (/^(done|resolve|reject)$/.test(name)) return true;
-  if (/^on[A-Z]/.test(name)) return awaitsOther && ![LOCK, ACQUIRE].some((one) => one.test(words(name)));
-  const value = first?.value;
+  if (HANDLER.test(name)) return awaitsOther && ![LOCK, ACQUIRE].some((one) => one.test(words(name)));
+  const value = args[0]?.value;
   if (value === undefined || !AMBIGUOUS_CALLBACK.test(name)) return false;
-  const isError = 'name' in value && ERROR.test(value.name);
   // Middleware passes its request on to the work, as in `next(request)`.
   const passesRequest = !awaitsOther && value.is === 'name';
-  return (name === 'next' && !passesRequest) || isError || (value.is === 'constant' && value.value === null);
+  return (
+    (name === 'next' && !passesRequest) ||
+    passesError(call) ||
+    (value.is === 'constant' && value.value === null)
+  );
+}
+
+/** `next(error)` or `next(new NotFound())`. */
+function passesError({ name, args }: Call): boolean {
+  const value = args[0]?.value;
+  if (value?.is === 'call' && value.makes && name === 'next') return true;
+  return value !== undefined && 'name' in value && ERROR.test(value.name);
 }
 
 const BUILT_IN =
@@ -120,36 +147,41 @@ function isCollection(receiver: Code | undefined, { body, owner, unit }: Fn): bo
  * The function awaits the same call elsewhere, or another one on the same service. A local variable is rather a
  * result, such as a record, whose methods are of both kinds.
  */
-function isLikeAwaited(call: Call, { body }: Fn): boolean {
+function isLikeAwaited(call: Call, fn: Fn): boolean {
   const subjectOf = (code: Code): string => {
     const path = pathOf(code);
     return path.slice(0, path[0] === 'self' ? 2 : 1).join('.');
   };
-  const isLocal = localsIn(body).has(subjectOf(call));
-  const nameOf = isLocal ? (code: Code): string => pathOf(code).join('.') : subjectOf;
+  return isAwaitedElsewhere(call, fn, localsIn(fn.body).has(subjectOf(call)) ? fullNameOf : subjectOf);
+}
+
+const fullNameOf = (code: Code): string => pathOf(code).join('.');
+
+/** The function awaits a call of the same name. */
+function isAwaitedElsewhere(call: Call, { body }: Fn, nameOf = fullNameOf): boolean {
   const isLike = (code: Code): boolean =>
     code.is === 'call' && isAwaited(code) && nameOf(code) === nameOf(call);
   return /^\w/.test(nameOf(call)) && nestings(body, isLike).length > 0;
 }
 
-/** It is given a function that is `async` or returns a promise, as in `items.forEach(async (item) => …)`. */
-export function runsAsynchronousCallback({ of, args }: Call, fn: Fn): boolean {
+/** Whether it is given a function that is `async` or returns a promise, as in `items.forEach(async (item) => …)`. */
+export function callbackOf({ of, args }: Call, fn: Fn): 'yes' | 'plausibly' | 'no' {
   const operands = [...(of?.is === 'function' ? [of] : []), ...args.map(({ value }) => value)];
-  return operands.some((code) => {
-    if (code.is === 'name')
-      return (
-        [...fn.unit.functions, ...fn.unit.nested].some(
-          (one) => one.isAsync && !one.owner && one.name === code.name,
-        ) && !isVariable(code.name, fn)
+  const results = operands.flatMap((code): Likelihood | Likelihood[] => {
+    if (code.is === 'name') {
+      const isAsync = [...fn.unit.functions, ...fn.unit.nested].some(
+        (one) => one.isAsync && !one.owner && one.name === code.name,
       );
-    if (code.is !== 'function') return false;
-    const returnsPromise = nestings(code.fn.body, ({ is }) => is === 'call').some(
-      (nesting) =>
-        useOf(nesting, code.fn) === 'returned' &&
-        /yes|probably/.test(isAsynchronous(nesting[0] as Call, { fn, awaitsOther: true })),
-    );
-    return code.fn.isAsync === true || returnsPromise;
+      return isAsync && !isVariable(code.name, fn) ? 'yes' : 'no';
+    }
+    if (code.is !== 'function') return 'no';
+    if (code.fn.isAsync) return 'yes';
+    return nestings(code.fn.body, ({ is }) => is === 'call')
+      .filter((nesting) => useOf(nesting, code.fn) === 'returned')
+      .map(([call]) => isAsynchronous(call as Call, { fn, awaitsOther: true }));
   });
+  if (results.includes('yes')) return 'yes';
+  return results.includes('probably') || results.includes('plausibly') ? 'plausibly' : 'no';
 }
 
 /** It hides a function of the same name. */

@@ -61,8 +61,8 @@ export type Code =
       readonly makes?: boolean;
       /** Set by `markSpelledCommands`, once all files are parsed. */
       spells?: SpelledCommand;
-      /** Set by the interpreter once it has found the function that is called. */
-      callee?: 'async' | 'plain';
+      /** Set by the interpreter once it has found the function that is called. An `iterator` is also `async`. */
+      callee?: 'async' | 'iterator' | 'plain';
     })
   | (Node & {
       readonly is: 'binary';

@@ -62,7 +62,7 @@ function isVariable(name: string, scope: Scope | undefined): boolean {
 }
 
 /** What an imported name stands for: a module such as `process`, or its function, such as `sys.exit`. */
-function importedAs(name: string, isFunction: boolean, unit: Unit): string | undefined {
+export function importedAs(name: string, isFunction: boolean, unit: Unit): string | undefined {
   const module = (unit.modules.get(name) ?? requiredModule(name, unit))?.replace(/^node:/, '');
   return module !== undefined && isFunction ? `${module}.${name}` : module;
 }
