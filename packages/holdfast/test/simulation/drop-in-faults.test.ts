@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { close } from '../../src/close.ts';
 import type { Internals } from '../../src/holdfast-locks.ts';
 import { serversOf } from '../../src/integrations/drop-in/servers.ts';
-import { Mutex } from '../../src/integrations/redis-semaphore/index.ts';
+import { Mutex, Semaphore } from '../../src/integrations/redis-semaphore/index.ts';
 import { Redlock } from '../../src/integrations/redlock/index.ts';
 import { seed } from '../behaviour/support/seed.ts';
 import { Connection, type Network } from './connection.ts';
@@ -104,3 +104,47 @@ it('does not acquire a mutex whose move to its identifier is confirmed just befo
     expect([await mutex.tryAcquire(), isMove]).toEqual([false, true]);
     await close((serversOf([client]).instance as Internals).context, 0);
   }));
+
+// A slow server gets a request for a longer lease, which the next renewal cuts back to `lockTimeout`.
+it.each(
+  ['mutex', 'semaphore'].flatMap((kind) =>
+    [600, 900, 1_500, 2_500].flatMap((slowMs) =>
+      [1, 2, 3, 4, 5, 6, 7, 8, 9].map((slowReplies) => ({ kind, slowMs, slowReplies })),
+    ),
+  ),
+)(
+  'reports the loss of a $kind before it expires, after $slowReplies replies that took $slowMs ms',
+  { meta: { warnings: ['HOLDFAST_TTL_TOO_SHORT'] } },
+  ({ kind, slowMs, slowReplies }) =>
+    play(seed, async ({ time }, owner) => {
+      const server = new ModelServer(() => EPOCH_MS + time.now);
+      let slowLeft = 0;
+      const serve: Network['serve'] = (run) => {
+        if (slowLeft-- > 0) client.delayReplies(slowMs);
+        run();
+      };
+      const client = new Connection({ time, server, random: () => 0.25, serve, log: () => {} }, owner, true);
+      let isLost = false;
+      const options = { lockTimeout: 1_000, acquireTimeout: 60_000, onLockLost: () => (isLost = true) };
+      const lock =
+        kind === 'mutex' ? new Mutex(client, 'a', options) : new Semaphore(client, 'a', 1, options);
+      const isOnServer = () => {
+        if (kind === 'mutex') return server.call('EXISTS', 'mutex:a') === 1;
+        const reply = server.call('ZRANGE', 'holdfast-semaphore:a', '0', '-1', 'WITHSCORES') as string[];
+        const nowUs = (EPOCH_MS + time.now) * 1_000;
+        return reply.some((member, i) => member.startsWith('hf1-') && Number(reply[i + 1]) > nowUs);
+      };
+      // This loads the scripts.
+      await lock.acquire();
+      await lock.release();
+      await sleep(100);
+
+      slowLeft = slowReplies;
+      await lock.acquire();
+      client.delayReplies(20_000);
+      expect(isOnServer()).toBe(true);
+      while (isOnServer()) await sleep(5);
+      expect({ isAcquired: lock.isAcquired, isLost }).toEqual({ isAcquired: false, isLost: true });
+      await close((serversOf([client]).instance as Internals).context, 0);
+    }),
+);

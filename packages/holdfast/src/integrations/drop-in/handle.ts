@@ -15,8 +15,11 @@ export interface Handle {
   readonly value: string;
   /** The same for all handles of one hold in this process. */
   readonly id: string;
-  /** When the lock expires, by `performance.now()`. It is 0 until this handle has acquired or renewed it. */
-  readonly expiresAt: number;
+  /**
+   * When the lock expires, by `performance.now()`. It is 0 until this handle has acquired or renewed it. Its
+   * owner may lower it.
+   */
+  expiresAt: number;
   /** The length of the renewal that `expiresAt` comes from, if calls may overlap. It may be another call's. */
   readonly renewedMs?: number | undefined;
   /** How much longer the lock lasts, unless a late copy of an earlier, shorter renewal cuts it. Usually 0. */

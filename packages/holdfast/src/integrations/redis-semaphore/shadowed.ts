@@ -82,6 +82,10 @@ export class ShadowedHandle implements Handle {
     return this.lease.expiresAt;
   }
 
+  set expiresAt(at: number) {
+    this.lease.expiresAt = at;
+  }
+
   async renew(ttlMs: number): Promise<void> {
     this.shadow.renew(ttlMs);
     try {
