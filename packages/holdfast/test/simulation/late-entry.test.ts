@@ -1,6 +1,6 @@
 /** A request that a pool has held up queues its caller again, long after that caller's retry got a lease. */
 import { expect, it } from 'vitest';
-import { Holdfast, type Lock } from '../../src/index.ts';
+import { Holdfast, type Lock, type Semaphore } from '../../src/index.ts';
 import { seed } from '../behaviour/support/seed.ts';
 import { Connection } from './connection.ts';
 import { sleep } from './distant.ts';
@@ -48,3 +48,31 @@ it.each(Object.keys(KINDS).flatMap((kind) => ORDERS.map((order) => ({ kind, ...o
       for (const instance of instances) await instance.close();
     }),
 );
+
+it("keeps the token of a permit that is reserved for that caller's minHoldMs", () =>
+  play(seed, async ({ time }, owner) => {
+    const server = new ModelServer(() => EPOCH_MS + time.now);
+    const heldUp: number[] = [];
+    const network = { time, server, random: () => 0.25, log: () => {} };
+    const pool = new Connection({ ...network, holdUpMs: () => heldUp.pop() ?? 0 }, owner, true, true);
+    const instances = [pool, new Connection(network, owner, true)].map(
+      (client) => new Holdfast(client, { prefix: false, commandTimeoutMs: 1_000 }),
+    );
+    const [ours, theirs] = instances.map((one) => one.semaphore('a', { limit: 2, ttlMs: 20_000 })) as [
+      Semaphore,
+      Semaphore,
+    ];
+    const first = await theirs.acquire({ permits: 2 });
+    await Promise.all([ours.use(() => {}), sleep(100).then(() => first.release())]);
+
+    const arrivesAt = time.now + LATE_MS;
+    heldUp.push(LATE_MS);
+    await ours.use(() => {}, { minHoldMs: 15_000 });
+    const blocker = await theirs.acquire();
+    await sleep(arrivesAt - time.now + 100);
+    await blocker.release();
+
+    await sleep(2_000);
+    await expect(theirs.inspect()).resolves.toMatchObject({ limit: 2 });
+    for (const instance of instances) await instance.close();
+  }));
