@@ -148,3 +148,55 @@ it.each(
       await close((serversOf([client]).instance as Internals).context, 0);
     }),
 );
+
+it.each(Array.from({ length: 24 }, (_, i) => i + 1))(
+  "aborts the signal of redlock's using before the lock expires, after %i slow replies",
+  { meta: { warnings: ['HOLDFAST_TTL_TOO_SHORT'] } },
+  (slowReplies) =>
+    play(seed, async ({ time }, owner) => {
+      const server = new ModelServer(() => EPOCH_MS + time.now);
+      let slowLeft = 0;
+      const serve: Network['serve'] = (run) => {
+        if (slowLeft-- > 0) client.delayReplies(2_500);
+        run();
+      };
+      const client = new Connection({ time, server, random: () => 0.25, serve, log: () => {} }, owner, true);
+      const redlock = new Redlock([client] as never);
+      // This loads the scripts.
+      await redlock.using(['a'], 1_000, async () => {});
+      await sleep(100);
+
+      slowLeft = slowReplies;
+      let wasWarned: boolean | undefined;
+      const routine = async (signal: AbortSignal) => {
+        client.delayReplies(20_000);
+        while (server.call('EXISTS', 'a') === 1) await sleep(5);
+        wasWarned = signal.aborted;
+      };
+      await expect(redlock.using(['a'], 1_000, routine)).rejects.toThrow();
+      expect(wasWarned).toBe(true);
+      await close((serversOf([client]).instance as Internals).context, 0);
+    }),
+);
+
+it.each([250, 300])('keeps a permit with a lockTimeout of 1 s over round trips of %i ms', (roundTripMs) =>
+  play(seed, async ({ time }, owner) => {
+    const server = new ModelServer(() => EPOCH_MS + time.now);
+    let oneWayMs = 0.1;
+    const network = { time, server, random: () => 0.25, delayMs: () => oneWayMs, log: () => {} };
+    const client = new Connection(network, owner, true);
+    const semaphore = new Semaphore(client, 'a', 1, { lockTimeout: 1_000, onLockLost() {} });
+    // This loads the scripts, including that of a renewal.
+    await semaphore.acquire();
+    await sleep(1_000);
+    await semaphore.release();
+    await sleep(100);
+
+    oneWayMs = roundTripMs / 2;
+    await semaphore.acquire();
+    await sleep(4_000);
+    expect(semaphore.isAcquired).toBe(true);
+    await semaphore.release();
+    await close((serversOf([client]).instance as Internals).context, 0);
+  }),
+);

@@ -24,9 +24,19 @@ export interface Handle {
   readonly renewedMs?: number | undefined;
   /** How much longer the lock lasts, unless a late copy of an earlier, shorter renewal cuts it. Usually 0. */
   readonly untrustedMs?: number;
+  /** For how long the lease had been held when its acquire resolved, if that took a further request. */
+  readonly heldMs?: number;
   /** @param call identifies the user's call, if that may try again */
   renew(ttlMs: number, call?: object): Promise<void>;
   release(): Promise<void>;
+}
+
+/**
+ * Counts on a new lock for at most the caller's TTL. A slow server is asked for a longer lease, but the next
+ * renewal cuts that, even if its reply never comes.
+ */
+export function trustAtMost(handle: Handle, ttlMs: number): void {
+  handle.expiresAt = Math.min(handle.expiresAt, performance.now() + ttlMs);
 }
 
 /** The servers replied that the lock is not ours: it is taken (for an acquire), or it has been lost. */

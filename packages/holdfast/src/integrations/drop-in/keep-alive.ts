@@ -18,6 +18,8 @@ const TIMER_SLACK_MS = 5;
 
 export interface Renewable {
   readonly intervalMs: number;
+  /** The part of the first interval that has already passed. */
+  readonly heldMs?: number | undefined;
   /** Whether the timers keep the process alive. */
   readonly ref: boolean;
   remainingMs(): number;
@@ -42,7 +44,7 @@ export class KeepAlive {
   private stopped = false;
 
   constructor(private readonly lock: Renewable) {
-    this.schedule();
+    this.schedule(lock.heldMs);
   }
 
   stop(): void {
@@ -54,9 +56,9 @@ export class KeepAlive {
     return this.expiresAt - TIMER_SLACK_MS - performance.now();
   }
 
-  private schedule(): void {
+  private schedule(heldMs = 0): void {
     this.expiresAt = performance.now() + this.lock.remainingMs();
-    const { intervalMs } = this.lock;
+    const intervalMs = this.lock.intervalMs - heldMs;
     const { remainingMs } = this;
     // If the interval would end near or after the expiry, the renewal comes halfway to the expiry instead.
     this.renewAfter(remainingMs <= intervalMs * 1.1 ? remainingMs / 2 : intervalMs);

@@ -31,6 +31,7 @@ interface ShadowedRequest extends RequestTimes {
 }
 
 export class ShadowedHandle implements Handle {
+  heldMs = 0;
   private readonly shadow: Shadow;
 
   /** @param holderId the one that the lease has, or is about to get */
@@ -61,6 +62,8 @@ export class ShadowedHandle implements Handle {
         await (signal?.aborted ? atMost(REPLY_GRACE_MS, released) : released);
         throw error;
       }
+      // A move starts the TTL again.
+      if (movedId === undefined) handle.heldMs = performance.now() - grantedAt;
       if (lease.expiresAt > performance.now()) return await handle.movedTo(movedId, lease, ttlMs);
       // The lease has expired meanwhile. A slow link delays both requests, and needs a longer lease. A stall
       // delays only one of them.
