@@ -6,6 +6,7 @@ import { Connection } from './connection.ts';
 import { sleep } from './distant.ts';
 import { play } from './seeded.ts';
 import { ModelServer } from './server/model-server.ts';
+import type { Owner, VirtualTime } from './virtual-time.ts';
 import { EPOCH_MS } from './world.ts';
 
 const LATE_MS = 3_000;
@@ -18,17 +19,23 @@ const ORDERS = [
   { grant: 'after', replyMs: 0 },
 ];
 
+/** The first process has a pool. Its next request is held up for the time that is pushed to `heldUp`. */
+function twoProcesses(time: VirtualTime, owner: Owner) {
+  const server = new ModelServer(() => EPOCH_MS + time.now);
+  const heldUp: number[] = [];
+  const network = { time, server, random: () => 0.25, log: () => {} };
+  const pool = new Connection({ ...network, holdUpMs: () => heldUp.pop() ?? 0 }, owner, true, true);
+  const instances = [pool, new Connection(network, owner, true)].map(
+    (client) => new Holdfast(client, { prefix: false, commandTimeoutMs: 1_000 }),
+  );
+  return { pool, heldUp, instances };
+}
+
 it.each(Object.keys(KINDS).flatMap((kind) => ORDERS.map((order) => ({ kind, ...order }))))(
   "gives a $kind back if it is granted to that entry $grant the late request's reply",
   ({ kind, replyMs }) =>
     play(seed, async ({ time }, owner) => {
-      const server = new ModelServer(() => EPOCH_MS + time.now);
-      const heldUp: number[] = [];
-      const network = { time, server, random: () => 0.25, log: () => {} };
-      const pool = new Connection({ ...network, holdUpMs: () => heldUp.pop() ?? 0 }, owner, true, true);
-      const instances = [pool, new Connection(network, owner, true)].map(
-        (client) => new Holdfast(client, { prefix: false, commandTimeoutMs: 1_000 }),
-      );
+      const { pool, heldUp, instances } = twoProcesses(time, owner);
       const [ours, theirs] = instances.map(KINDS[kind as 'lock']) as [Lock, Lock];
       // Only a process that has waited before is subscribed, and is therefore handed a lease.
       const first = await theirs.acquire();
@@ -51,13 +58,7 @@ it.each(Object.keys(KINDS).flatMap((kind) => ORDERS.map((order) => ({ kind, ...o
 
 it("keeps the token of a permit that is reserved for that caller's minHoldMs", () =>
   play(seed, async ({ time }, owner) => {
-    const server = new ModelServer(() => EPOCH_MS + time.now);
-    const heldUp: number[] = [];
-    const network = { time, server, random: () => 0.25, log: () => {} };
-    const pool = new Connection({ ...network, holdUpMs: () => heldUp.pop() ?? 0 }, owner, true, true);
-    const instances = [pool, new Connection(network, owner, true)].map(
-      (client) => new Holdfast(client, { prefix: false, commandTimeoutMs: 1_000 }),
-    );
+    const { heldUp, instances } = twoProcesses(time, owner);
     const [ours, theirs] = instances.map((one) => one.semaphore('a', { limit: 2, ttlMs: 20_000 })) as [
       Semaphore,
       Semaphore,
