@@ -200,3 +200,52 @@ it.each([250, 300])('keeps a permit with a lockTimeout of 1 s over round trips o
     await close((serversOf([client]).instance as Internals).context, 0);
   }),
 );
+
+it.each(
+  [undefined, 'job'].flatMap((identifier) =>
+    [100, 400, 600, 900, 1_500, 2_500].map((roundTripMs) => ({ identifier, roundTripMs })),
+  ),
+)(
+  'has redis-semaphore count a permit for as long as it is trusted: $roundTripMs ms, identifier $identifier',
+  { meta: { warnings: ['HOLDFAST_TTL_TOO_SHORT'] } },
+  ({ identifier, roundTripMs }) =>
+    play(seed, async ({ time }, owner) => {
+      const server = new ModelServer(() => EPOCH_MS + time.now);
+      let oneWayMs = 0.1;
+      const network = { time, server, random: () => 0.25, delayMs: () => oneWayMs, log: () => {} };
+      const client = new Connection(network, owner, true);
+      const options = { lockTimeout: 1_000, acquireTimeout: 60_000, refreshInterval: 0 };
+      const semaphore = new Semaphore(client, 'a', 1, identifier ? { ...options, identifier } : options);
+      const isCounted = () => {
+        const [, renewedAt] = server.call('ZRANGE', 'semaphore:a', '0', '-1', 'WITHSCORES') as string[];
+        return Number(renewedAt) > Date.now() - 1_000;
+      };
+      // This loads the scripts.
+      await semaphore.acquire();
+      await semaphore.release();
+      await sleep(100);
+
+      oneWayMs = roundTripMs / 2;
+      await semaphore.acquire();
+      expect(isCounted()).toBe(true);
+      while (isCounted()) await sleep(5);
+      expect(semaphore.isAcquired).toBe(false);
+
+      // The permit does not block redis-semaphore for much longer than its lease lasts.
+      const leases = server.call('ZRANGE', 'holdfast-semaphore:a', '0', '-1', 'WITHSCORES') as string[];
+      const endsAt = Math.max(0, ...leases.filter((_, i) => i % 2 === 1).map(Number)) / 1_000;
+      expect(EPOCH_MS + time.now - endsAt).toBeLessThan(2 * roundTripMs);
+      await close((serversOf([client]).instance as Internals).context, 0);
+    }),
+);
+
+it("records a permit with an infinite lockTimeout in redis-semaphore's key", () =>
+  play(seed, async ({ time, networkRandom: random }, owner) => {
+    const server = new ModelServer(() => EPOCH_MS + time.now);
+    const client = new Connection({ time, server, random, log: () => {} }, owner, true);
+    const semaphore = new Semaphore(client, 'a', 1, { lockTimeout: Infinity });
+    await semaphore.acquire();
+    expect(server.call('ZCARD', 'semaphore:a')).toBe(1);
+    await semaphore.release();
+    await close((serversOf([client]).instance as Internals).context, 0);
+  }));

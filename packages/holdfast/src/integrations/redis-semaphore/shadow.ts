@@ -25,8 +25,8 @@ export interface ShadowKey {
   readonly key: string;
   /** The key of the semaphore's leases. */
   readonly leaseKey: string;
-  /** Returns ARGV[3] to ARGV[5] of `SHADOW_SCRIPT`. */
-  readonly moreArgs: () => string[];
+  /** Returns ARGV[3] to ARGV[5] of `SHADOW_SCRIPT`, with a time that lies `aheadMs` in the future. */
+  readonly moreArgs: (aheadMs: number) => string[];
 }
 
 /** The state of all shadows' commands on one server. */
@@ -54,6 +54,11 @@ export class Shadow {
   /** It has an entry for each server that has been sent a command. */
   private readonly lanes = new Map<Connection, Lane>();
   private ttlMs = 0;
+  /**
+   * By how much the lease has been lengthened for a slow link. redis-semaphore expires a record by its own
+   * `lockTimeout`, so a shadow can last as long only if it is dated that far ahead.
+   */
+  private aheadMs = 0;
 
   constructor(
     private readonly place: ShadowKey,
@@ -66,8 +71,9 @@ export class Shadow {
    * Resolves once a majority has the shadow. Rejects like a `Handle`, and has no timeout. The first server
    * that has no room decides, since the reply that could outvote it may never come.
    */
-  acquire(ttlMs: number): Promise<unknown> {
+  acquire(ttlMs: number, aheadMs: number): Promise<unknown> {
     this.ttlMs = ttlMs;
+    this.aheadMs = aheadMs;
     return new Promise((resolve, reject) => {
       const vote = (connection: Connection) =>
         this.send(connection, 'acquire').catch((error: unknown) => {
@@ -79,8 +85,9 @@ export class Shadow {
   }
 
   /** Renews the shadow in the background, and restores it where it is missing. */
-  renew(ttlMs: number): void {
+  renew(ttlMs: number, aheadMs = 0): void {
     this.ttlMs = ttlMs;
+    this.aheadMs = aheadMs;
     void this.broadcast('renew');
   }
 
@@ -129,7 +136,9 @@ export class Shadow {
   private async run(connection: Connection, operation: Operation): Promise<void> {
     const { key, moreArgs } = this.place;
     // The lease's cap of a day does not apply, since the TTL also expires the original's permits in this key.
-    const args = [this.member, String(Math.min(this.ttlMs, MAX_LOCK_TTL_MS)), ...moreArgs(), operation];
+    // The script prunes up to the time minus the TTL, so both include `aheadMs`.
+    const ttlMs = Math.min(this.ttlMs, MAX_LOCK_TTL_MS) + this.aheadMs;
+    const args = [this.member, String(ttlMs), ...moreArgs(this.aheadMs), operation];
     const server = trafficOf(connection);
     let reply: unknown = 1;
     server.unanswered++;

@@ -54,17 +54,26 @@ export class ShadowedHandle implements Handle {
       const grantedAt = performance.now();
       const movedId = identifier === undefined ? undefined : lease.holderIdFor(identifier);
       const handle = new ShadowedHandle(place, lease, movedId);
+      const leaseMs = Math.max(ttlMs, lease.renewedMs ?? 0);
+      // Both times may be infinite.
+      const aheadMs = leaseMs > request.ttlMs ? leaseMs - request.ttlMs : 0;
       try {
-        await handle.addShadow(request);
+        await handle.addShadow(request, aheadMs);
       } catch (error) {
         const released = handle.giveBack();
         // The next attempt must not run into this lease, but after an abort there is none.
         await (signal?.aborted ? atMost(REPLY_GRACE_MS, released) : released);
         throw error;
       }
-      // A move starts the TTL again.
-      if (movedId === undefined) handle.heldMs = performance.now() - grantedAt;
-      if (lease.expiresAt > performance.now()) return await handle.movedTo(movedId, lease, ttlMs);
+      if (lease.expiresAt > performance.now()) {
+        if (movedId === undefined) handle.heldMs = performance.now() - grantedAt;
+        else {
+          // The move starts the lease's TTL again, and the shadow has to last as long.
+          handle.shadow.renew(request.ttlMs, aheadMs);
+          await lease.moveTo(movedId, ttlMs);
+        }
+        return handle;
+      }
       // The lease has expired meanwhile. A slow link delays both requests, and needs a longer lease. A stall
       // delays only one of them.
       ttlMs += 2 * Math.ceil(Math.min(grantedAt - startedAt, performance.now() - grantedAt));
@@ -110,14 +119,14 @@ export class ShadowedHandle implements Handle {
    * Only a Cluster's node gets a deadline. Anywhere else, the shadow is on the servers of the lease, for which
    * a drop-in waits as long as its client does.
    */
-  private async addShadow({ ttlMs, deadlineAt, signal }: ShadowedRequest): Promise<void> {
+  private async addShadow({ ttlMs, deadlineAt, signal }: ShadowedRequest, aheadMs: number): Promise<void> {
     const { servers, key } = this.place;
     const isCluster = servers.connections.some(({ adapter }) => adapter?.cluster);
     const endsAt = isCluster
       ? Math.max(deadlineAt + REPLY_GRACE_MS, performance.now() + this.graceMs)
       : Infinity;
     try {
-      await within(this.shadow.acquire(ttlMs), endsAt, signal);
+      await within(this.shadow.acquire(ttlMs, aheadMs), endsAt, signal);
     } catch (error) {
       if (!(error instanceof DeadlineError)) throw error;
       const subject = { kind: 'semaphore', name: key } as const;
@@ -131,14 +140,6 @@ export class ShadowedHandle implements Handle {
   private giveBack(): Promise<void> {
     void this.shadow.release();
     return this.lease.release().catch(() => {});
-  }
-
-  private async movedTo(holderId: string | undefined, lease: LeaseHandle, ttlMs: number): Promise<this> {
-    if (holderId === undefined) return this;
-    // The move starts the lease's TTL again, and the shadow has to last as long.
-    this.shadow.renew(ttlMs);
-    await lease.moveTo(holderId, ttlMs);
-    return this;
   }
 
   private get graceMs(): number {
