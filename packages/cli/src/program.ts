@@ -53,7 +53,7 @@ export function createProgram(exitWith: ExitWith, argv: readonly string[] = []):
     .enablePositionalOptions()
     .helpOption('-h, --help', 'show help')
     .helpCommand('help [command]', 'show help for a command')
-    .version('3.0.0', '-V, --version', 'show the version')
+    .version('4.0.0', '-V, --version', 'show the version')
     .addHelpText('after', EXAMPLES);
   addRun(program, exitWith, argv);
   addLs(program, exitWith);
