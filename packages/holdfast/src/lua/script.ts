@@ -26,7 +26,7 @@ export class Script {
 
   constructor(
     readonly body: string,
-    { once, acquires }: { readonly once?: true; readonly acquires?: true } = {},
+    { once, acquires }: Partial<Pick<Script, 'once' | 'acquires'>> = {},
   ) {
     this.once = once;
     this.acquires = acquires;

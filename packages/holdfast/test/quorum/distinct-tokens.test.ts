@@ -1,7 +1,7 @@
 /** Leases of a quorum semaphore never share a token, since `forceRelease` identifies a lease by it. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../../testkit/src/index.ts';
-import { limits, openStore } from '../behaviour/support/store.ts';
+import { limits, openStore, tally } from '../behaviour/support/store.ts';
 import { freshName, Nodes } from './support/nodes.ts';
 
 let nodes: Nodes;
@@ -37,6 +37,7 @@ function ballot(who: string, stamp: number, slot: number) {
     limit: 3,
     ttlMs: 60_000,
     mayUseFastPath: false,
+    tally: tally(),
   };
 }
 

@@ -1,6 +1,6 @@
 /** A delayed or duplicated vote may reach a node while its caller holds the lease. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { limits, openStore } from '../behaviour/support/store.ts';
+import { limits, openStore, tally } from '../behaviour/support/store.ts';
 import { freshName, Nodes } from './support/nodes.ts';
 
 let nodes: Nodes;
@@ -44,9 +44,10 @@ it('a vote by take.lua is not repaired once its lease has been renewed', async (
   node.fences.add(name);
   const plain = { ...ballot('holder', 200), mayUseFastPath: true };
   // Loads the scripts.
-  await node.lock.renew(plain.value, 1, limits());
+  const renew = (ttlMs: number) => node.renew({ value: plain.value, ttlMs, tally: tally() }, limits());
+  await node.renew({ value: 'another', ttlMs: 1, tally: tally() }, limits());
   await node.vote(plain, limits());
   await nodes.each('FLUSHALL');
-  await Promise.allSettled([node.vote(plain, limits()), node.renew(plain.value, 600_000, limits())]);
+  await Promise.allSettled([node.vote(plain, limits()), renew(600_000)]);
   expect(await nodes.server(0).command('PTTL', name)).toBeGreaterThan(plain.ttlMs);
 });

@@ -6,6 +6,7 @@
 import type { Connection, Evaluate } from './connection.ts';
 import { type Handle, NotOurs } from './handle.ts';
 import type { Servers } from './servers.ts';
+import { type Run, runAsIs } from './tallied-run.ts';
 
 /**
  * Each script gets the value as ARGV[1] and the ttl as ARGV[2], and returns the number of keys that it has
@@ -38,6 +39,8 @@ export interface PlainFormat {
   readonly evaluate?: Evaluate;
   /** Whether several attempts use the same value. */
   readonly reusesValues?: boolean;
+  /** Whether a server grants a repeated acquire again, as it does for a semaphore that has room. */
+  readonly repeatsGrants?: boolean;
   /** Returns the scripts' further arguments, from ARGV[3] on. */
   readonly moreArgs?: () => string[];
 }
@@ -94,19 +97,26 @@ export class PlainHandle implements Handle {
     votes?: Map<Connection, Promise<void>>,
   ): Promise<void> {
     const sentAt = performance.now();
+    const isRepeatable = operation === 'renew' || (operation === 'acquire' && this.format.repeatsGrants);
+    const run = isRepeatable ? this.servers.countingOnce() : runAsIs;
     await this.servers.onMajority((connection) => {
-      const vote = this.send(connection, operation, ttlMs);
+      const vote = this.send(connection, operation, ttlMs, run);
       votes?.set(connection, vote);
       return vote;
     });
     this.expiresAt = sentAt + ttlMs;
   }
 
-  private async send(connection: Connection, operation: keyof Scripts, ttlMs: number): Promise<void> {
+  private async send(
+    connection: Connection,
+    operation: keyof Scripts,
+    ttlMs: number,
+    run: Run = runAsIs,
+  ): Promise<void> {
     const { keys } = this;
     const { scripts, moreArgs, evaluate } = this.format;
     const args = [this.value, String(ttlMs), ...(moreArgs?.() ?? [])];
-    const applied = Number(await connection.run({ script: scripts[operation], keys, args }, evaluate));
+    const applied = Number(await run(connection, { script: scripts[operation], keys, args }, evaluate));
     if (applied !== keys.length) throw new NotOurs(applied);
   }
 }

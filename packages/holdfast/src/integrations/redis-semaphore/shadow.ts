@@ -12,6 +12,7 @@ import { MAX_LOCK_TTL_MS } from '../../options/values.ts';
 import { type Connection, sha1 } from '../drop-in/connection.ts';
 import { NotOurs } from '../drop-in/handle.ts';
 import type { Servers } from '../drop-in/servers.ts';
+import { type Run, runAsIs } from '../drop-in/tallied-run.ts';
 import { SHADOW_MARK, SHADOW_SCRIPT } from './scripts.ts';
 
 /** How many more unanswered commands than a majority of the servers one server may have. */
@@ -59,6 +60,8 @@ export class Shadow {
    * `lockTimeout`, so a shadow can last as long only if it is dated that far ahead.
    */
   private aheadMs = 0;
+  /** Sends the acquire, which is the only command whose majority decides anything. */
+  private runAcquire: Run = runAsIs;
 
   constructor(
     private readonly place: ShadowKey,
@@ -74,6 +77,7 @@ export class Shadow {
   acquire(ttlMs: number, aheadMs: number): Promise<unknown> {
     this.ttlMs = ttlMs;
     this.aheadMs = aheadMs;
+    this.runAcquire = this.place.servers.countingOnce();
     return new Promise((resolve, reject) => {
       const vote = (connection: Connection) =>
         this.send(connection, 'acquire').catch((error: unknown) => {
@@ -139,11 +143,12 @@ export class Shadow {
     // The script prunes up to the time minus the TTL, so both include `aheadMs`.
     const ttlMs = Math.min(this.ttlMs, MAX_LOCK_TTL_MS) + this.aheadMs;
     const args = [this.member, String(ttlMs), ...moreArgs(this.aheadMs), operation];
+    const run = operation === 'acquire' ? this.runAcquire : runAsIs;
     const server = trafficOf(connection);
     let reply: unknown = 1;
     server.unanswered++;
     try {
-      reply = await connection.run({ script: SHADOW_SCRIPT, keys: [key], args });
+      reply = await run(connection, { script: SHADOW_SCRIPT, keys: [key], args });
       server.isFailing = false;
     } catch (error) {
       // The original cannot run as this Redis user, or on a key of another type, so it has no permits to count.

@@ -5,6 +5,7 @@
 import type { Subject } from '../../errors.ts';
 import { isGone } from '../../protocol/grant.ts';
 import { tokenIn } from '../../protocol/holder-id.ts';
+import type { Tally } from '../tally.ts';
 import type { CallLimits, ReleaseReply } from '../target.ts';
 import type { Quorum } from './quorum.ts';
 import { always, never, valuesOf, verdict } from './votes.ts';
@@ -12,7 +13,7 @@ import { always, never, valuesOf, verdict } from './votes.ts';
 /** Which lease to release, and how to read and release it on one node. */
 export interface Forced {
   /** Reads the lease's value on one node; `undefined` if there is none. The release compares it again. */
-  valueAt(node: number, limits: CallLimits): Promise<string | undefined>;
+  valueAt(node: number, tally: Tally, limits: CallLimits): Promise<string | undefined>;
   /** The token of the lease to release. If it is `undefined`, the lease that most nodes have is chosen. */
   readonly fencingToken: number | undefined;
   release(node: number, value: string, stamp: number, limits: CallLimits): Promise<ReleaseReply>;
@@ -30,8 +31,9 @@ export async function forceReleaseOnAllNodes(
 ): Promise<ReleaseReply> {
   await quorum.ready(subject, limits);
   const nodeLimits = quorum.nodeLimits(limits);
+  const tally = quorum.tallies.begin();
   // With `decided: never`, a broadcast waits for every node that replies in its usual time.
-  const found = await quorum.broadcast({ send: (i) => valueAt(i, nodeLimits), decided: never });
+  const found = await quorum.broadcast({ send: (i) => valueAt(i, tally, nodeLimits), decided: never });
   const values = valuesOf(found);
   const shown = (value: string | undefined) => (value === undefined ? 'free' : 'held');
   if (values.length < quorum.majority) throw quorum.error(subject, found, shown);

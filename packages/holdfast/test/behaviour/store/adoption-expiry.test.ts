@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { GrantedReply, ReplacedLease } from '../../../src/store/target.ts';
 import { sharedServer } from '../../suites/shared-server.ts';
 import { freshName } from '../support/server.ts';
-import { limits, openStore } from '../support/store.ts';
+import { limits, openStore, tally } from '../support/store.ts';
 
 const HOUR = 3_600_000;
 const OLD = { holderId: 'hf1-old.client', ttlMs: 2 * HOUR };
@@ -52,7 +52,8 @@ async function onQuorumNode() {
     node,
     from: ballot,
     adopt: async (from: ReplacedLease, ttlMs: number) =>
-      (await node.adopt(from, { ...ballot, holderId: NEW, stamp: 2, ttlMs }, limits())).kind === 'yes',
+      (await node.adopt(from, { ...ballot, holderId: NEW, stamp: 2, ttlMs, tally: tally() }, limits()))
+        .kind === 'yes',
     lease: async () => (await node.inspect(limits())).held[0],
   };
 }
