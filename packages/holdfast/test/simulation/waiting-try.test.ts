@@ -4,6 +4,7 @@ import { type AcquireOptions, AcquireTimeoutError, ClosedError, type Holdfast } 
 import { recorded } from '../behaviour/support/events.ts';
 import { inVirtualTime, sleep } from './distant.ts';
 import { inMemory } from './in-memory.ts';
+import { inRegions, times } from './regions.ts';
 import { USABLES } from './usables.ts';
 
 const nothing = () => {};
@@ -175,3 +176,18 @@ test('a skip is not among the timeouts of advice()', () =>
     await holdfast.lock('job').use(nothing, { waitMs: 10 }).catch(nothing);
     expect(holdfast.advice()).toMatchObject([{ waits: 2, timeouts: 1 }]);
   }));
+
+test.each([
+  ['lock', (holdfast: Holdfast, name: string) => holdfast.lock(name)],
+  ['semaphore', (holdfast: Holdfast, name: string) => holdfast.semaphore(name, { limit: 1 })],
+])('of replicas that tie for a free %s of a distant quorum, one runs despite a short wait', (_, of) =>
+  inRegions({}, async ({ open }) => {
+    const replicas = await times(3, (home) => open((node) => (node === home ? 1 : 50)));
+    for (const waitMs of [120, 170, 250, 400]) {
+      const tries = replicas.map((holdfast) =>
+        of(holdfast, `job:${waitMs}`).tryUse(() => sleep(5_000), { waitMs }),
+      );
+      expect((await Promise.all(tries)).filter(({ acquired }) => acquired)).toHaveLength(1);
+    }
+  }),
+);
