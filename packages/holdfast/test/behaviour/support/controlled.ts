@@ -4,6 +4,7 @@ import { afterAll, beforeAll, onTestFinished, vi } from 'vitest';
 import { type RedisProcess, startServers } from '../../../../testkit/src/index.ts';
 import { type Command, fromIoredis, Holdfast, type HoldfastOptions } from '../../../src/index.ts';
 import { scripts } from '../../../src/lua/generated-all.ts';
+import { ALL_FORMS, isFormOf } from '../../suites/script-forms.ts';
 
 /** Keys expire in real time, so this outlasts any test. */
 export const TTL = 600_000;
@@ -29,7 +30,7 @@ export function serversForFile(count = 1): (index?: number) => RedisProcess {
   beforeAll(async () => {
     servers = await startServers(count, {});
     const load = (server: RedisProcess) =>
-      Object.values(scripts).map(({ body }) => server.command('SCRIPT', 'LOAD', body));
+      ALL_FORMS.map(({ body }) => server.command('SCRIPT', 'LOAD', body));
     await Promise.all(servers.flatMap(load));
   });
   afterAll(() => Promise.all(servers.map((server) => server.shutdown())));
@@ -64,8 +65,7 @@ async function connect({ port }: RedisProcess) {
   const traps: { name: ScriptName; caught(call: HeldCall): void }[] = [];
   const held: HeldCall[] = [];
   let drops = 0;
-  const calls = (name: ScriptName, { head = [] }: Command) =>
-    head[0] === scripts[name].sha || head[0] === scripts[name].body;
+  const calls = (name: ScriptName, { head = [] }: Command) => isFormOf(scripts[name], head[0]);
   const send = (command: Command) => {
     sent.push(command);
     const index = traps.findIndex(({ name }) => calls(name, command));
