@@ -101,6 +101,6 @@ test(
     skip(missing !== undefined, missing);
     using release = await releaseOf(CONTROLS['3.0.0']);
     const released = await import(/* @vite-ignore */ pathToFileURL(release.module).href);
-    expect(await breachesIn(oneServer(released.Holdfast), 30)).not.toEqual([]);
+    expect(await breachesIn({ ...oneServer(released.Holdfast), lacksPauses: true }, 30)).not.toEqual([]);
   },
 );

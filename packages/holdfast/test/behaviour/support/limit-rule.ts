@@ -16,6 +16,8 @@ class Rule {
   private version = -1;
   /** Whether a call without a version has replaced the limit of the highest version. */
   private isUnversioned = false;
+  /** The operator's last number above 0. */
+  private lastSet = 1;
   operator: { readonly limit: number; raises: number | 'nobody' | undefined } | undefined;
 
   /** The limit for all permits in use. */
@@ -35,7 +37,8 @@ class Rule {
   }
 
   change(limit: number | undefined): void {
-    if (limit === undefined) this.latest ??= this.operator?.limit;
+    if (limit === undefined && this.operator) this.latest ??= this.lastSet;
+    this.lastSet = limit || this.lastSet;
     this.operator = limit === undefined ? undefined : { limit, raises: this.latest };
   }
 
@@ -67,6 +70,8 @@ export interface Store {
   readonly instances: readonly Holdfast[];
   /** Over a quorum, each permit has a slot, and holders can leave a caller none below its limit. */
   readonly hasSlots?: boolean;
+  /** A release that knows no pauses gets none. */
+  readonly lacksPauses?: boolean;
   /** Lets a name stay unused for four weeks, and returns the name under which the steps go on. */
   idle(name: string, isForgotten: boolean): Promise<string>;
   /** Waits for the commands that a step has left in flight. */
@@ -122,7 +127,7 @@ export async function breachOf(store: Store, firstName: string, seed: number): P
 
   async function step(kind: string, holdfast: Holdfast): Promise<boolean> {
     if (kind === 'call') return await call(holdfast);
-    const limit = kind === 'set' ? pick([1, 2, 3, 4, 5]) : undefined;
+    const limit = kind === 'set' ? pick([...(store.lacksPauses ? [] : [0, 0]), 1, 2, 3, 4, 5]) : undefined;
     log.push(`${kind} ${limit ?? ''}`);
     if (kind === 'release') await releaseAll();
     else if (kind === 'idle') {
