@@ -44,10 +44,3 @@ export function movedTo(error: unknown): string | undefined {
 export function isPermanentRefusal(error: unknown): boolean {
   return classify(error).kind === 'refused' && !isServerFull(error);
 }
-
-/** Splits an address. A missing host defaults to the one in the client's options. */
-export function hostAndPort(address: string): { host?: string; port: number } {
-  const colon = address.lastIndexOf(':'); // IPv6 addresses contain more colons
-  const port = Number(address.slice(colon + 1));
-  return colon > 0 ? { host: address.slice(0, colon), port } : { port };
-}

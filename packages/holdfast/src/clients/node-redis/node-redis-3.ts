@@ -98,8 +98,8 @@ function promised(call: (callback: Callback) => unknown): Promise<unknown> {
 }
 
 /**
- * Turns off everything that reconnects, resends, checks or adds prefixes. All other options, such as address
- * and credentials, stay as the user has set them.
+ * Turns off everything that reconnects, resends, checks or adds prefixes. All other options stay as the user
+ * has set them.
  */
 const ONE_SHOT = {
   prefix: undefined,
@@ -113,8 +113,28 @@ const ONE_SHOT = {
   detect_buffers: false,
 };
 
+interface Internals {
+  readonly options: { readonly tls?: unknown; readonly stream?: unknown };
+  readonly connection_options?: Readonly<Record<string, unknown>>;
+  readonly auth_user?: string;
+  readonly auth_pass?: string;
+}
+
+/**
+ * The address and login with which the client itself reconnects. It has copied them from its `options`, which
+ * `duplicate` would read again, and whose `tls` is still the user's object.
+ * @throws for a client on a stream of the user's, which a duplicate would share
+ */
+function targetOf({ options, connection_options: socket, auth_user, auth_pass }: Internals): object {
+  if (options.stream) throw new Error('the client was given a `stream`, so its address is unknown');
+  if (socket === undefined) return {}; // a wrapper, whose `duplicate` has to know the address
+  const { host, port, path, family, ...tls } = socket;
+  const address = { host, port, path, family: family === 6 ? 'IPv6' : 'IPv4', tls: options.tls && tls };
+  return { ...address, auth_user, auth_pass, user: undefined, password: undefined };
+}
+
 function openNodeRedis3Link(template: NodeRedis3Like, events: LinkEvents): Link {
-  const redis = template.duplicate(ONE_SHOT);
+  const redis = template.duplicate({ ...targetOf(template), ...ONE_SHOT });
   // Channels do not belong to a database, and the user may not be allowed to SELECT.
   redis.selected_db = undefined;
   redis.unref();

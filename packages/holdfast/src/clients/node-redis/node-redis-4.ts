@@ -4,10 +4,11 @@
  */
 
 import type { Client, Command } from '../client.ts';
-import { type Emitter, watchDrops } from '../drops.ts';
+import { countDrops, type DropWatch, type Emitter, shareWatch } from '../drops.ts';
 import { Subscriptions } from '../subscriptions.ts';
 import { watchTlsErrors } from '../tls-errors.ts';
 import { endpointOf, replaceRemedy, wireCommand } from './node-redis.ts';
+import { followOptions, targetOf } from './node-redis-address.ts';
 import { type NodeRedisConnection, oneShot, openNodeRedisLink } from './node-redis-link.ts';
 
 interface Sending {
@@ -39,14 +40,14 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
   const sending = client.options?.legacyMode ? (client.v4 as Sending) : client;
   const send = (command: Command) => sending.sendCommand(wireCommand(command, ''));
   const template = {
-    options: client.options,
     duplicate(overrides: { socket?: object }) {
       // Early versions accept only a function here, and stop reconnecting when it returns an error.
       const socket = { ...overrides.socket, reconnectStrategy: () => new Error('the connection was closed') };
       return asConnection(client.duplicate({ ...overrides, socket, legacyMode: false }));
     },
   };
-  const drops = watchDrops(client, 'reconnecting');
+  const endpoint = endpointOf(client);
+  const drops = shareWatch(client, () => watchConnection(client));
   const isDisconnected = () => client.isReady === false && client.isOpen;
   // Set once the client has been seen open. `isOpen` alone cannot tell a closed client from a new one.
   let wasOpen = client.isOpen;
@@ -54,7 +55,7 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
     kind: 'node-redis 4',
     keyPrefix: '',
     cluster: false,
-    endpoint: endpointOf(template),
+    endpoint,
     get state() {
       if (client.isOpen) wasOpen = true;
       return client.isOpen ? 'usable' : wasOpen ? 'closed' : 'not connected';
@@ -65,13 +66,27 @@ export function fromNodeRedis4(client: NodeRedis4Like): Client {
     isDisconnected,
     send,
     sendPair: (first, second) => [send(first), send(second)],
-    tlsError: endpointOf(template)?.tls ? watchTlsErrors(client) : undefined,
+    tlsError: endpoint?.tls ? watchTlsErrors(client) : undefined,
     deadConnectionRemedy: () => (client.isReady ? replaceRemedy('disconnect') : undefined),
     async openSubscriber(events) {
-      const open = openNodeRedisLink(() => oneShot(template));
+      const open = openNodeRedisLink(() => oneShot(template, targetOf(client)));
       return new Subscriptions({ open: (_, link) => open(link), isDisconnected }, events);
     },
     detach: () => drops.detach(),
+  };
+}
+
+/** Unlike later versions, this one reads its `socket` options again for each connection. */
+function watchConnection(client: NodeRedis4Like): DropWatch {
+  const drops = countDrops(client, 'reconnecting');
+  const follow = () => followOptions(client);
+  client.on('connect', follow);
+  return {
+    count: drops.count,
+    detach() {
+      client.off('connect', follow);
+      drops.detach();
+    },
   };
 }
 
