@@ -53,9 +53,16 @@ function adapt(client: object) {
   return adapter;
 }
 
-async function connected(client) {
-  await client.on('error', () => {}).connect();
-  onTestFinished(() => (client.destroy ? client.destroy() : client.disconnect()));
+interface Connectable {
+  on(event: 'error', listener: () => void): unknown;
+  connect(): Promise<unknown>;
+}
+
+async function connected<Client extends Connectable>(client: Client): Promise<Client> {
+  client.on('error', () => {});
+  await client.connect();
+  const { destroy, disconnect } = client as { destroy?(): void; disconnect?(): void };
+  onTestFinished(() => (destroy ?? disconnect)?.call(client));
   return client;
 }
 
@@ -94,7 +101,7 @@ describe.each([
     const url = `redis://app:${passwordOf(own)}@${host}:${other.port}`;
     await expectSubscriberAt(
       own,
-      await connected(create({ url, socket: { path: own.socketPath as string } })),
+      await connected(create({ url, socket: { path: own.socketPath as string, tls: false } })),
     );
   });
 

@@ -6,7 +6,7 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { pinOptions } from '../pinned-options.ts';
 
-export interface SocketOptions {
+interface SocketOptions {
   readonly host?: string | undefined;
   readonly port?: number | undefined;
   readonly path?: string | undefined;
