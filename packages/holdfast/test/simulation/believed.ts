@@ -72,6 +72,10 @@ export class Believed {
     if ([...this.holds].some((hold) => this.isValid(hold))) this.idleSince = this.time.now;
   }
 
+  get holders(): number {
+    return this.holds.size;
+  }
+
   /** Picks a lease to force-release. */
   force(random: () => number): Claim | undefined {
     const holds = [...this.holds];

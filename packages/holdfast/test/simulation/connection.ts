@@ -93,7 +93,9 @@ export class Connection implements Client {
   readonly keyPrefix = '';
   readonly cluster = false;
   readonly state = 'usable';
-  drops = 0;
+  /** Set for a client that does not show its reconnects, so that `drops` stays 0. */
+  hidesDrops = false;
+  reconnects = 0;
   readonly subscribers: SubscriberConnection[] = [];
   private deafUntil = 0;
   private readonly line: Line;
@@ -102,6 +104,10 @@ export class Connection implements Client {
   private dropping: 'commands' | 'replies' | undefined;
   private refusing: { readonly until: number; readonly error: Error } | undefined;
   private offlineUntil = 0;
+  /** The server that each kind of new connection reaches. */
+  private readonly routes: Record<'client' | 'subscribers', ModelServer>;
+  /** When the requests that contain each of these texts arrive, at the earliest. */
+  private readonly heldUp = new Map<string, number>();
 
   /** @param resends whether in-flight commands are resent, as by ioredis, or rejected, as by node-redis */
   constructor(
@@ -111,8 +117,13 @@ export class Connection implements Client {
     private readonly isPool = false,
   ) {
     this.line = new Line(network, owner, isPool);
+    this.routes = { client: network.server, subscribers: network.server };
     // That is how an adapter says that its client may change the order of commands.
     if (isPool) Object.assign(this, { sendPair: undefined });
+  }
+
+  get drops(): number {
+    return this.hidesDrops ? 0 : this.reconnects;
   }
 
   send(command: Command): Promise<unknown> {
@@ -130,7 +141,12 @@ export class Connection implements Client {
 
   async openSubscriber(events: SubscriberEvents): Promise<Subscriber> {
     if (this.network.time.now < this.deafUntil) throw new Error('ERR max number of clients reached');
-    const subscriber = new SubscriberConnection(this.network, this.owner, events);
+    const subscriber = new SubscriberConnection(
+      this.network,
+      this.owner,
+      events,
+      () => this.routes.subscribers,
+    );
     this.subscribers.push(subscriber);
     return subscriber;
   }
@@ -143,6 +159,17 @@ export class Connection implements Client {
 
   delayReplies(ms: number): void {
     this.line.delayReplies(ms);
+  }
+
+  /** Breaks the connections of that kind. From now on, they reach `server`. */
+  lead(what: 'client' | 'subscribers', server: ModelServer): void {
+    this.routes[what] = server;
+    for (const one of what === 'client' ? [this] : this.subscribers) one.cut();
+  }
+
+  /** In a pool, holds up the requests that contain `text` until `ms` from now. */
+  holdUp(text: string, ms: number): void {
+    this.heldUp.set(text, this.network.time.now + ms);
   }
 
   /** Loses all packets in one direction. TCP delivers nothing after a gap, so it ends with a reconnect. */
@@ -177,7 +204,7 @@ export class Connection implements Client {
     this.isUp = false;
     const lost = [...this.unanswered];
     this.line.cut(() => {
-      this.drops++;
+      this.reconnects++;
       this.isUp = true;
       for (const sent of this.unanswered) {
         // A resent request may have broken the new connection too.
@@ -192,16 +219,18 @@ export class Connection implements Client {
     const { name, head = [], keys, tail = [] } = sent.command;
     const { time, serve = (now) => now() } = this.network;
     if (this.dropping === 'commands') return;
-    const heldUpMs = this.network.holdUpMs?.() ?? 0;
-    const { drops } = this;
+    const args = [...head, ...keys, ...tail];
+    const heldUpMs = Math.max(this.network.holdUpMs?.() ?? 0, this.heldUpMsOf(tail));
+    const { reconnects } = this;
+    const server = this.routes.client;
     const run = (refusal?: Error) => {
-      const args = [...head, ...keys, ...tail];
-      const answer = refusal ? { error: refusal } : this.answer(name, args);
+      const answer = refusal ? { error: refusal } : this.answer(server, name, args);
       this.network.log(
         () =>
-          `${heldUpMs > 0 ? `(${heldUpMs.toFixed()} ms late) ` : ''}${formatCommand(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`,
+          `${server.runId} ${heldUpMs > 0 ? `(${heldUpMs.toFixed()} ms late) ` : ''}${formatCommand(name, args)} -> ${'error' in answer ? answer.error : answer.reply}`,
       );
-      if (this.dropping === 'replies' || (heldUpMs > 0 && (drops !== this.drops || !this.isUp))) return;
+      if (this.dropping === 'replies' || (heldUpMs > 0 && (reconnects !== this.reconnects || !this.isUp)))
+        return;
       this.line.toClient(() =>
         this.settle(sent, () => ('error' in answer ? sent.reject(answer.error) : sent.resolve(answer.reply))),
       );
@@ -220,9 +249,16 @@ export class Connection implements Client {
     if (!this.isPool) this.cut();
   }
 
-  private answer(name: string, args: string[]): { reply: Reply } | { error: unknown } {
+  private heldUpMsOf(args: readonly string[]): number {
+    const { now } = this.network.time;
+    for (const [text, until] of this.heldUp)
+      if (until > now && args.some((arg) => arg.includes(text))) return until - now;
+    return 0;
+  }
+
+  private answer(server: ModelServer, name: string, args: string[]): { reply: Reply } | { error: unknown } {
     try {
-      return { reply: this.network.server.call(name, ...args) };
+      return { reply: server.call(name, ...args) };
     } catch (error) {
       return { error };
     }
@@ -264,6 +300,7 @@ export class SubscriberConnection implements Subscriber {
     private readonly network: Network,
     owner: Owner,
     private readonly events: SubscriberEvents,
+    private readonly route: () => ModelServer,
   ) {
     this.line = new Line(network, owner);
   }
@@ -314,10 +351,11 @@ export class SubscriberConnection implements Subscriber {
   private listen(name: string, channel: Channel, then: () => void): void {
     channel.unconfirmed.push(then);
     const { cuts } = this;
+    const server = this.route();
     this.line.toServer(() => {
       if (this.isClosed) return;
       channel.stop();
-      channel.stop = this.network.server.subscribe(name, (text) => {
+      channel.stop = server.subscribe(name, (text) => {
         if (cuts !== this.cuts) return;
         this.line.toClient(() => {
           this.network.log(() => `  ${name} receives ${text}`);

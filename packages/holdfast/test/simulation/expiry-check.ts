@@ -1,7 +1,7 @@
 /**
  * Compares each holder's deadline with the expiry on the servers, after every step of a run. Two invariants:
  * the deadline plus the cooldown is never later than the expiry, and user code starts on a lease that was set to
- * its full ttl. Over a quorum, a majority counts, for each slot.
+ * its full ttl. Over a quorum, a majority counts, for each slot, and a lease has no slot that it was not told of.
  */
 import type { Lease, SemaphoreLease } from '../../src/index.ts';
 import type { ModelServer } from './server/model-server.ts';
@@ -74,11 +74,21 @@ export class ExpiryCheck {
       const runs = !owner.isDead && owner.pausedUntil < time.now;
       const deadline = runs ? time.now + time.as(owner, () => lease.remainingMs()) : before;
       this.deadlines.set(watched, deadline);
-      const expiry = this.atMajority(lease, 'at') - watched.cooldownMs;
-      if (deadline <= Math.max(time.now, expiry + this.clockStepMs) || watched.isForced()) continue;
-      this.report(lease, `has the deadline ${deadline}, later than the server's ${expiry}`);
+      const problem = deadline > time.now && !watched.isForced() && this.problemOf(watched, deadline);
+      if (!problem) continue;
+      this.report(lease, problem);
       this.deadlines.delete(watched);
     }
+  }
+
+  private problemOf({ lease, cooldownMs }: Watched, deadline: number): string | undefined {
+    const expiry = this.atMajority(lease, 'at') - cooldownMs;
+    if (deadline > expiry + this.clockStepMs)
+      return `has the deadline ${deadline}, later than the server's ${expiry}`;
+    if (this.nodes.length === 1 || lease.slots === undefined) return undefined;
+    const kept = this.slotIdsOf(lease).filter((id) => this.median(id, 'at') > this.time.now);
+    if (kept.length <= lease.slots.length) return undefined;
+    return `was told the slots ${lease.slots.map(({ slot }) => slot)}, and has ${kept.length} on a majority`;
   }
 
   private report({ name, fencingToken }: Promised, what: string): void {
@@ -87,14 +97,20 @@ export class ExpiryCheck {
 
   /** The greatest value that a majority of the nodes reaches; 0 if no majority has the lease. */
   private atMajority(lease: Watched['lease'], field: keyof Expiry): number {
-    const id = `${lease.name} ${withoutToken(lease.holderId)}`;
+    const id = idOf(lease);
     const { permits, slots } = lease;
     if (this.nodes.length === 1 || permits === undefined) return this.median(id, field);
     if (slots !== undefined) return Math.min(...slots.map(({ slot }) => this.median(`${id} ${slot}`, field)));
-    const ids = new Set(
-      this.expiries.flatMap((node) => [...node.keys()].filter((one) => one.startsWith(id))),
-    );
-    return [...ids].map((one) => this.median(one, field)).sort((a, b) => b - a)[permits - 1] ?? 0;
+    const values = this.slotIdsOf(lease).map((one) => this.median(one, field));
+    return values.sort((a, b) => b - a)[permits - 1] ?? 0;
+  }
+
+  /** The slots that any node has for the lease. */
+  private slotIdsOf(lease: Promised): string[] {
+    const id = idOf(lease);
+    return [
+      ...new Set(this.expiries.flatMap((node) => [...node.keys()].filter((one) => one.startsWith(id)))),
+    ];
   }
 
   private median(id: string, field: keyof Expiry): number {
@@ -114,6 +130,8 @@ export class ExpiryCheck {
     return expiries;
   }
 }
+
+const idOf = ({ name, holderId }: Promised): string => `${name} ${withoutToken(holderId)}`;
 
 const withoutToken = (value: string): string => value.replace(/:\d+$/, '');
 

@@ -7,7 +7,8 @@
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { scripts } from '../../src/lua/generated-all.ts';
 import { STILL_STOPPING } from './believed.ts';
-import { CONTESTS, type Contest, type Kind } from './contest.ts';
+import { CONTESTS, type Contest, type Kind, QUORUM_CONTESTS } from './contest.ts';
+import type { QuorumFaultName } from './quorum-faults.ts';
 import { type Library, simulate, type Variant } from './world.ts';
 
 // The library bypasses fake timers through this module. Here it has to get the virtual ones.
@@ -80,7 +81,12 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
       checkSeeds(kind, SEEDS ?? overtaking, { overtaking: 'reconnect' }),
     );
 
-    const { ways, limits }: Contest = CONTESTS[kind];
+    const { ways, limits, servers }: Contest = CONTESTS[kind];
+    if (servers === 3)
+      test('keeps them over five servers too', { timeout, tags: ['nightly'] }, () =>
+        checkSeeds(kind, SEEDS ?? overtaking, { servers: 5 }),
+      );
+
     const isDropIn = ways.some((way) => 'call' in way);
     if (HOLDFAST_SEED === undefined && !isDropIn && !limits)
       test('starts beside a holder that is stopping without a cooldown', {
@@ -97,6 +103,58 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
           [],
         );
       });
+  });
+
+const MIXED_UP = [
+  'lock over three servers',
+  'lock that is adopted over three servers',
+  'semaphore over three servers',
+  'semaphore that is adopted over three servers',
+  'lock of redlock over three servers',
+  'mutex of redis-semaphore over three servers',
+  'semaphore of redis-semaphore over three servers',
+] as const;
+
+/** The workloads that meet each fault of a quorum, and how many fixed seeds each of them gets. */
+const QUORUM_CHECKS: Record<
+  QuorumFaultName,
+  { kinds: readonly (keyof typeof QUORUM_CONTESTS)[]; seeds: number }
+> = {
+  'subscribers are led to other nodes': { kinds: MIXED_UP, seeds: 2 },
+  'clients are led to other nodes': { kinds: MIXED_UP, seeds: 2 },
+  'releases are late on different nodes': { kinds: ['weighted semaphore over three servers'], seeds: 4 },
+  'links are cut in turn while the limit falls': { kinds: ['semaphore over three servers'], seeds: 4 },
+};
+
+/** Any eight consecutive seeds have every combination. */
+const quorumOf = (seed: number): Variant => ({
+  servers: seed % 2 === 0 ? 5 : 3,
+  // A node whose clock is far ahead makes offers instead of grants, whose confirmation hides a wrong count.
+  skewMs: seed % 7 === 0 ? 2_000 : 20,
+  hides: ([[], ['run_id', 'reconnects'], ['run_id'], ['reconnects']] as const)[(seed >> 1) % 4] ?? [],
+});
+
+for (const [quorumFault, { kinds, seeds }] of Object.entries(QUORUM_CHECKS))
+  describe(`if ${quorumFault}`, {
+    meta: {
+      warnings: [
+        ...DROP_IN_WARNINGS,
+        'HOLDFAST_NODE_FAILING',
+        'HOLDFAST_NO_MESSAGES',
+        'HOLDFAST_RELEASE_FAILED',
+      ],
+    },
+  }, () => {
+    for (const kind of kinds)
+      test(
+        `a ${kind.replace('three', 'three or five')} keeps its guarantees, and then serves again`,
+        { timeout: 60_000 + 5_000 * (SEEDS ?? seeds) },
+        () =>
+          checkSeeds(kind, SEEDS ?? seeds, (seed) => ({
+            ...quorumOf(seed),
+            quorumFault: quorumFault as QuorumFaultName,
+          })),
+      );
   });
 
 if (HOLDFAST_SEED === undefined)
@@ -143,13 +201,22 @@ function seedsOf(kind: Kind): Record<'usual' | 'outages' | 'overtaking', number>
   return { usual: limited && servers === 3 ? 10 : 30, outages: 5, overtaking };
 }
 
-async function checkSeeds(kind: Kind, seeds: number, variant?: Variant): Promise<void> {
+async function checkSeeds(
+  kind: keyof typeof QUORUM_CONTESTS,
+  seeds: number,
+  variant?: Variant | ((seed: number) => Variant),
+): Promise<void> {
   const first = HOLDFAST_SEED === undefined ? 1 : Number(HOLDFAST_SEED);
   const last = HOLDFAST_SEED === undefined ? seeds : first + (SEEDS ?? 1) - 1;
   const found: string[] = [];
   let grants = 0;
   for (let seed = first; seed <= last && found.length < 5; seed++) {
-    const run = await simulate(seed, kind, libraries, variant);
+    const run = await simulate(
+      seed,
+      QUORUM_CONTESTS[kind],
+      libraries,
+      typeof variant === 'function' ? variant(seed) : variant,
+    );
     grants += run.grants;
     for (const violation of run.violations) found.push(`seed ${seed}: ${violation}`);
   }
@@ -182,6 +249,6 @@ async function firstViolations(
 ): Promise<string[]> {
   const found: string[] = [];
   for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
-    found.push(...(await simulate(seed, kind, libraries, variant)).violations.filter(counts));
+    found.push(...(await simulate(seed, CONTESTS[kind], libraries, variant)).violations.filter(counts));
   return found;
 }

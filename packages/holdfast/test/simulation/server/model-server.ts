@@ -30,7 +30,9 @@ export class ModelServer {
   /** Maps the SHA of the script that was sent to the SHA of the one that runs. */
   private readonly scripts = new Map<string, string>();
   /** Identifies this server. */
-  private readonly runId = `model-${++servers}`;
+  readonly runId = `model-${++servers}`;
+  /** Set for a server that does not offer INFO, and so hides its `run_id`. */
+  refusesInfo = false;
   /** Frozen while a command or a script runs. */
   private nowUs = 0;
 
@@ -102,6 +104,7 @@ export class ModelServer {
       case 'PING':
         return new Status('PONG');
       case 'INFO':
+        if (this.refusesInfo) throw new ReplyError(`ERR unknown command '${name}'`);
         return `run_id:${this.runId}\r\nserver_time_usec:${this.toldUs}\r\nmaxmemory_policy:noeviction\r\n`;
       case 'PUBLISH':
         return this.channels.publish(first, second);
