@@ -1,6 +1,7 @@
 /** A simulated connection from one process to the model server, with delays, losses and refusals. */
 import type { Client, Command, Subscriber, SubscriberEvents } from '../../src/index.ts';
 import { scripts } from '../../src/lua/generated-all.ts';
+import { tallied } from '../../src/store/redis/node-tally.ts';
 import type { ModelServer, Reply } from './server/model-server.ts';
 import type { Owner, VirtualTime } from './virtual-time.ts';
 
@@ -270,10 +271,9 @@ export class Connection implements Client {
 }
 
 const SCRIPTS = new Map<string | undefined, string>(
-  Object.entries(scripts).flatMap(([name, { sha, body }]) => [
-    [sha, name],
-    [body, name],
-  ]),
+  Object.entries(scripts).flatMap(([name, script]) =>
+    [script, tallied(script)].flatMap(({ sha, body }) => [[sha, name] as const, [body, name] as const]),
+  ),
 );
 
 /** Formats a command for the log, showing scripts by name. */

@@ -28,6 +28,11 @@ export interface FaultStage {
 
 /** The time for the commands of an episode to time out, and for the clients to reconnect. */
 const RECOVERY_MS = 2_000;
+/**
+ * A client that is misrouted for good costs its process a node, so a lease's fate may stay unknown. Callers that retry
+ * without end then keep a vote alive, and may block the name. So even that mix-up ends, long after most runs.
+ */
+const MEND_ALL_AT = 30_000;
 /** A waiter asks the nodes about this often. */
 const POLL_MS = 1_000;
 
@@ -38,8 +43,6 @@ export abstract class QuorumFault {
   readonly hidesLeases: boolean = false;
   /** When the last episode ends, apart from those that last for good. */
   protected endsAt = 0;
-  /** The processes that have a mix-up for good. */
-  protected readonly forGood = new Set<Victim>();
 
   constructor(protected readonly stage: FaultStage) {}
 
@@ -54,8 +57,8 @@ export abstract class QuorumFault {
   }
 
   /** Whether a call of this process may fail now. */
-  affects(process?: Victim): boolean {
-    return this.stage.time.now < this.recoveredAt || (process !== undefined && this.forGood.has(process));
+  affects(_process?: Victim): boolean {
+    return this.stage.time.now < this.recoveredAt;
   }
 
   begin(): void {}
@@ -114,13 +117,15 @@ export abstract class QuorumFault {
 abstract class MixUp extends QuorumFault {
   /** Until when each process has a mix-up. */
   private readonly until = new Map<Victim, number>();
+  /** The process that has a mix-up for good, and the function that would mend it. */
+  protected forGood: { readonly process: Victim; readonly mend: () => void } | undefined;
 
   protected leftMs(process: Victim): number {
     return Math.max(0, (this.until.get(process) ?? 0) - this.stage.time.now);
   }
 
   protected isMixedUp(process: Victim): boolean {
-    return this.leftMs(process) > 0 || this.forGood.has(process);
+    return this.leftMs(process) > 0 || this.forGood?.process === process;
   }
 
   /**
@@ -135,12 +140,12 @@ abstract class MixUp extends QuorumFault {
       for (const node of led)
         for (const one of what) process.connections[node]?.lead(one, servers[to ?? node] as ModelServer);
     };
-    const isForGood = random() < 0.2;
+    const isForGood = random() < 0.2 && this.forGood === undefined;
     this.log(process, `${what} of ${led} led to node ${target} for ${isForGood ? 'good' : `${ms} ms`}`);
     lead(target);
     this.until.set(process, time.now + ms);
     this.endsAt = Math.max(this.endsAt, time.now + ms);
-    if (isForGood) this.forGood.add(process);
+    if (isForGood) this.forGood = { process, mend: lead };
     else this.at(time.now + ms, lead);
     return { target, spare: others.slice(this.majority - 1) };
   }
@@ -186,8 +191,13 @@ class MisroutedSubscribers extends MixUp {
 class MisroutedClients extends MixUp {
   override readonly hidesLeases = true;
 
+  override affects(process?: Victim): boolean {
+    return super.affects() || (process !== undefined && process === this.forGood?.process);
+  }
+
   override begin(): void {
     const { processes, busyMs, random } = this.stage;
+    this.at(MEND_ALL_AT, () => this.forGood?.mend());
     for (const process of processes)
       if (random() < 0.3) this.at(random() < 0.3 ? 0 : random() * busyMs, () => this.strike(process));
   }

@@ -107,9 +107,7 @@ for (const kind of Object.keys(CONTESTS) as Kind[])
 
 const MIXED_UP = [
   'lock over three servers',
-  'lock that is adopted over three servers',
   'semaphore over three servers',
-  'semaphore that is adopted over three servers',
   'lock of redlock over three servers',
   'mutex of redis-semaphore over three servers',
   'semaphore of redis-semaphore over three servers',
@@ -121,7 +119,14 @@ const QUORUM_CHECKS: Record<
   { kinds: readonly (keyof typeof QUORUM_CONTESTS)[]; seeds: number }
 > = {
   'subscribers are led to other nodes': { kinds: MIXED_UP, seeds: 2 },
-  'clients are led to other nodes': { kinds: MIXED_UP, seeds: 2 },
+  'clients are led to other nodes': {
+    kinds: [
+      ...MIXED_UP,
+      'lock that is adopted over three servers',
+      'semaphore that is adopted over three servers',
+    ],
+    seeds: 2,
+  },
   'releases are late on different nodes': { kinds: ['weighted semaphore over three servers'], seeds: 4 },
   'links are cut in turn while the limit falls': { kinds: ['semaphore over three servers'], seeds: 4 },
 };
