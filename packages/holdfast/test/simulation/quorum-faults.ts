@@ -164,10 +164,7 @@ class MisroutedSubscribers extends MixUp {
 
   override releasing(process: Victim): void {
     const { time, random, busyMs } = this.stage;
-    const [target] =
-      this.shuffled(this.targets)
-        .find(([one]) => this.isMixedUp(one))
-        ?.slice(1) ?? [];
+    const target = this.shuffled(this.targets).find(([one]) => this.isMixedUp(one))?.[1];
     if (target === undefined || time.now > busyMs || random() < 0.5) return;
     this.log(process, `reaches node ${target} first`);
     for (const [node, one] of process.connections.entries()) if (node !== target) one.silence(random() * 30);

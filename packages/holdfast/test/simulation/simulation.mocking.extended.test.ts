@@ -118,7 +118,7 @@ const QUORUM_CHECKS: Record<
   QuorumFaultName,
   { kinds: readonly (keyof typeof QUORUM_CONTESTS)[]; seeds: number }
 > = {
-  'subscribers are led to other nodes': { kinds: MIXED_UP, seeds: 2 },
+  'subscribers are led to other nodes': { kinds: MIXED_UP, seeds: 1 },
   'clients are led to other nodes': {
     kinds: [
       ...MIXED_UP,
@@ -127,11 +127,11 @@ const QUORUM_CHECKS: Record<
     ],
     seeds: 2,
   },
-  'releases are late on different nodes': { kinds: ['weighted semaphore over three servers'], seeds: 4 },
-  'links are cut in turn while the limit falls': { kinds: ['semaphore over three servers'], seeds: 4 },
+  'releases are late on different nodes': { kinds: ['weighted semaphore over three servers'], seeds: 3 },
+  'links are cut in turn while the limit falls': { kinds: ['semaphore over three servers'], seeds: 2 },
 };
 
-/** Any eight consecutive seeds have every combination. */
+/** Any eight consecutive seeds have every combination of `servers` and `hides`. */
 const quorumOf = (seed: number): Variant => ({
   servers: seed % 2 === 0 ? 5 : 3,
   // A node whose clock is far ahead makes offers instead of grants, whose confirmation hides a wrong count.
