@@ -96,6 +96,7 @@ export class Connection implements Client {
   readonly state = 'usable';
   /** Set for a client that does not show its reconnects, so that `drops` stays 0. */
   hidesDrops = false;
+  drops = 0;
   reconnects = 0;
   readonly subscribers: SubscriberConnection[] = [];
   private deafUntil = 0;
@@ -121,10 +122,6 @@ export class Connection implements Client {
     this.routes = { client: network.server, subscribers: network.server };
     // That is how an adapter says that its client may change the order of commands.
     if (isPool) Object.assign(this, { sendPair: undefined });
-  }
-
-  get drops(): number {
-    return this.hidesDrops ? 0 : this.reconnects;
   }
 
   send(command: Command): Promise<unknown> {
@@ -206,6 +203,7 @@ export class Connection implements Client {
     const lost = [...this.unanswered];
     this.line.cut(() => {
       this.reconnects++;
+      if (!this.hidesDrops) this.drops++;
       this.isUp = true;
       for (const sent of this.unanswered) {
         // A resent request may have broken the new connection too.
