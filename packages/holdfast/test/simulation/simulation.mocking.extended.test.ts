@@ -113,6 +113,13 @@ const MIXED_UP = [
   'semaphore of redis-semaphore over three servers',
 ] as const;
 
+/** These cost the most, so the gate leaves them to the nightly tier. */
+const COSTLY: readonly string[] = [
+  'lock of redlock over three servers',
+  'semaphore of redis-semaphore over three servers',
+  'semaphore that is adopted over three servers',
+];
+
 /** The workloads that meet each fault of a quorum, and how many fixed seeds each of them gets. */
 const QUORUM_CHECKS: Record<
   QuorumFaultName,
@@ -153,7 +160,7 @@ for (const [quorumFault, { kinds, seeds }] of Object.entries(QUORUM_CHECKS))
     for (const kind of kinds)
       test(
         `a ${kind.replace('three', 'three or five')} keeps its guarantees, and then serves again`,
-        { timeout: 60_000 + 5_000 * (SEEDS ?? seeds) },
+        { timeout: 60_000 + 5_000 * (SEEDS ?? seeds), tags: COSTLY.includes(kind) ? ['nightly'] : [] },
         () =>
           checkSeeds(kind, SEEDS ?? seeds, (seed) => ({
             ...quorumOf(seed),
