@@ -49,6 +49,19 @@ function ballot(who: string, stamp: number, slot: number, limit: number) {
   return { holderId, value, stamp, slots: [slot], permits: 1, limit, ttlMs: 600_000, mayUseFastPath: false };
 }
 
+it('a holder above a lowered limit is not restored beside a vote that may still win', async () => {
+  using opened = openStore(nodes.server(0).port);
+  const node = opened.store.slots(freshName('open'));
+  const holder = ballot('holder', 100, 3, 4);
+  const restore = () => node.topUp(holder.value, holder.ttlMs, holder.slots, limits());
+  const [settled, open] = [ballot('settled', 200, 0, 4), ballot('open', Date.now() * 1000, 1, 4)];
+  await node.setLimit(2, 1, tally(), limits());
+  for (const one of [settled, open]) expect((await node.vote(one, limits())).accepted).toEqual(one.slots);
+  expect(await restore()).toBe(false);
+  await node.release(open.value, open.stamp + 1, 1, limits());
+  expect(await restore()).toBe(true);
+});
+
 describe('under a limit of 1, a node withholds its vote beside slot 3', () => {
   const holder = ballot('holder', 100, 3, 4);
   const accepted = async (node: Node, stamp: number) =>
