@@ -30,10 +30,10 @@ export interface Loaded {
 
 /** A test or example is parsed only if it may acquire something itself. */
 const ACQUIRES =
-  /set_?nx|\bnx\b|if_?absent|not_?exists?\b|unless_exist|getset|locktake|[zs]add|[lrs]pop|(in|de)cr(by)?\b|\.lock\(|redis\.call|cache\W{1,2}(add|write|lock)|set(ex)?\(.{0,30}(?<![bc])lock/i;
+  /set_?nx|\bnx\b|if_?absent|not_?exists?\b|unless_exist|getset|locktake|[zs]add|[lrs]pop|(in|de)cr(by)?\b|\.lock\(|redis\.call|cache(\W|\b[^;]{0,60}[.>:]\s*)(add|write|lock)|set(ex)?\(.{0,30}(?<![bc])lock/i;
 /** Production code is also parsed if it may call a lock, release one, or define its key. */
 const RELATED =
-  /(?<![bc])lock|mutex|semaphore|acquire|\blease|[.>:]\w*(incr|bump)|cache\W{1,2}(del|evict|forget|remove)|stringincrement|\.lua\b/i;
+  /(?<![bc])lock|mutex|semaphore|acquire|\blease|[.>:]\w*(incr|bump)|cache(\W|\b[^;]{0,60}[.>:]\s*)(del|evict|forget|remove)|stringincrement|\.lua\b/i;
 
 const LOCK_WORD = /(?<![bc])lock(?!file)|mutex|semaphore|\bnx\b/i;
 const SET_NX_OR_REDLOCK = /\bset_?nx|setIfAbsent|redlock|\bset\b.{0,200}\bnx\b/i;

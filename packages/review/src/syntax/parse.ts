@@ -4,6 +4,7 @@ import { brotliDecompressSync } from 'node:zlib';
 import { Language as Grammar, type Node, Parser } from 'web-tree-sitter';
 import { grammarFile } from '../own-files.ts';
 import type { Code, Language, Unit } from './code.ts';
+import { erased } from './erasure.ts';
 import { CSHARP } from './languages/csharp.ts';
 import { GO } from './languages/go.ts';
 import { JAVA } from './languages/java.ts';
@@ -14,7 +15,8 @@ import { PHP } from './languages/php.ts';
 import { PYTHON } from './languages/python.ts';
 import { RUBY } from './languages/ruby.ts';
 import { Reader, type Rules } from './reader.ts';
-import { plainTree } from './tree.ts';
+import { lineCounter, plainTree, type Tree } from './tree.ts';
+import { withoutWrappers } from './wrappers.ts';
 
 const RULES: Readonly<Record<Language, Rules>> = {
   javascript: JAVASCRIPT,
@@ -54,24 +56,37 @@ export interface Parsed {
 const EMBEDDED_LUA_FILE = /\/\/go:embed\s+(\S+\.lua)\s+(?:var\s+)?(\w+)/g;
 
 export function parse(path: string, language: Language, source: string): Parsed {
-  const parser = parsers.get(language);
   // Not every grammar knows a shebang.
-  const code = source.replace(/^#!.*/, (line) => ' '.repeat(line.length));
-  const tree = parser?.parse(language === 'typescript' || language === 'tsx' ? withoutUsing(code) : code);
-  if (!tree) throw new Error(`no parser for ${language}`);
+  const blanked = source.replace(/^#!.*/, (line) => ' '.repeat(line.length));
+  const code = language === 'typescript' || language === 'tsx' ? withoutUsing(blanked) : blanked;
+  const first = treeOf(code, language, source);
+  const mended = erased(first.tree, code, language);
+  const { tree, unparsed } = mended === undefined ? first : treeOf(mended, language, source);
   const reader = new Reader(path, language, source, RULES[language]);
-  reader.unit.top = reader.code(plainTree(tree, source));
+  reader.unit.top = reader.code(withoutWrappers(tree, source, language));
   for (const [name, value] of constantsOf(reader.unit.top))
     if (!reader.unit.constants.has(name)) reader.unit.constants.set(name, value);
   if (language === 'go')
     for (const [, file = '', name = ''] of source.matchAll(EMBEDDED_LUA_FILE))
       reader.unit.constants.set(name, { is: 'constant', value: file, line: 1 });
-  const unparsed = errorsIn(tree.rootNode).map((error) => ({
-    line: error.startPosition.row + 1,
-    text: surroundingsOf(error, source),
-  }));
-  tree.delete();
   return { unit: reader.unit, unparsed };
+}
+
+/** `code` is what the grammar gets. It has the offsets of `source`, but may lack some of its line breaks. */
+function treeOf(code: string, language: Language, source: string): Pick<Parsed, 'unparsed'> & { tree: Tree } {
+  const parsed = parsers.get(language)?.parse(code);
+  if (!parsed) throw new Error(`no parser for ${language}`);
+  try {
+    const tree = plainTree(parsed, source);
+    const lineAt = lineCounter(source);
+    const unparsed = errorsIn(parsed.rootNode).map((error) => ({
+      line: lineAt(error.startIndex),
+      text: surroundingsOf(error, source),
+    }));
+    return { tree, unparsed };
+  } finally {
+    parsed.delete();
+  }
 }
 
 const USING_KEYWORD = /(?<=^|[\s;{])(await +)?using(?= +[\w$]+ *[=:])/g;

@@ -28,6 +28,16 @@ interface Kind extends Pick<Tree, 'type' | 'named'> {
   readonly isPunctuation: boolean;
 }
 
+/** Gives the line of each offset, if they come in ascending order. */
+export function lineCounter(source: string): (offset: number) => number {
+  let line = 1;
+  let lineEnd = source.indexOf('\n');
+  return (offset) => {
+    for (; lineEnd >= 0 && lineEnd < offset; line++) lineEnd = source.indexOf('\n', lineEnd + 1);
+    return line;
+  };
+}
+
 /** Each question to the cursor is a call into WebAssembly, so kinds are cached and lines are counted here. */
 export function plainTree(parsed: ParserTree, source: string): Tree {
   const cursor = parsed.walk();
@@ -36,14 +46,13 @@ export function plainTree(parsed: ParserTree, source: string): Tree {
     const { nodeType: type, nodeIsNamed: named } = cursor;
     return { type, named, isComment: type.includes('comment'), isPunctuation: PUNCTUATION.has(type) };
   };
-  let line = 1;
-  let lineEnd = source.indexOf('\n');
+  const lineAt = lineCounter(source);
 
   function plain({ type, named }: Kind, field: string | undefined, depth: number): Tree {
     if (depth > MAX_DEPTH) throw new TooDeepError();
     const start = cursor.startIndex;
     // The nodes come in the order of their starts.
-    for (; lineEnd >= 0 && lineEnd < start; line++) lineEnd = source.indexOf('\n', lineEnd + 1);
+    const line = lineAt(start);
     const children: Tree[] = [];
     const tree: Tree = { type, field, named, start, end: cursor.endIndex, line, children };
     if (!cursor.gotoFirstChild()) return tree;

@@ -46,6 +46,9 @@ function args(tree: Tree | undefined, reader: Reader): Argument[] {
   });
 }
 
+const withoutTypeArguments = (tree: Tree | undefined, reader: Reader): string =>
+  reader.text(tree).replace(/\s*<.*/s, '');
+
 const isAsync = (tree: Tree, reader: Reader): boolean =>
   tree.children.some((one) => one.type === 'modifier' && reader.text(one) === 'async');
 
@@ -207,7 +210,7 @@ export const CSHARP: Rules = {
   member_access_expression: (tree, reader) => ({
     is: 'member',
     of: reader.code(field(tree, 'expression')),
-    name: reader.text(field(tree, 'name')).replace(/<.*/, ''),
+    name: withoutTypeArguments(field(tree, 'name'), reader),
     line: field(tree, 'name')?.line ?? tree.line,
   }),
   conditional_access_expression: (tree, reader) => {
@@ -219,9 +222,10 @@ export const CSHARP: Rules = {
   },
   member_binding_expression: (tree, reader) => ({
     is: 'name',
-    name: reader.text(field(tree, 'name')),
+    name: withoutTypeArguments(field(tree, 'name'), reader),
     line: tree.line,
   }),
+  generic_name: (tree, reader) => reader.code(child(tree, 'identifier')),
   element_access_expression: (tree, reader) => ({
     is: 'index',
     of: reader.code(field(tree, 'expression')),
@@ -232,7 +236,7 @@ export const CSHARP: Rules = {
   invocation_expression: (tree, reader) =>
     callOf(reader.code(field(tree, 'function')), args(field(tree, 'arguments'), reader), tree.line),
   object_creation_expression: (tree, reader) => {
-    const name = reader.text(field(tree, 'type')).replace(/<.*/, '').split('.').at(-1) ?? '';
+    const name = withoutTypeArguments(field(tree, 'type'), reader).split('.').at(-1) ?? '';
     const set = field(tree, 'initializer');
     const given = [...args(field(tree, 'arguments'), reader), ...(set ? [{ value: reader.code(set) }] : [])];
     return { ...call(undefined, name, given, tree.line), makes: true } as Code;

@@ -235,6 +235,23 @@ const cases: Rule = (tree, reader) => {
   };
 };
 
+/** The grammar reads `f[T](x)` as a conversion to a generic type. */
+const conversion: Rule = (tree, reader) => {
+  const [type, value] = [field(tree, 'type'), reader.code(field(tree, 'operand'))];
+  if (type?.type !== 'generic_type') return value;
+  return callOf(reader.code(field(type, 'type')), [{ value }], tree.line);
+};
+
+/** With any other number of arguments, it reads the `[T]` as an index. */
+const callRule: Rule = (tree, reader) => {
+  const callee = field(tree, 'function');
+  const given = args(field(tree, 'arguments'), reader);
+  const [name, first] = [reader.text(callee), given[0]?.value];
+  if (first && (name === 'any' || (name === 'string' && first.is === 'constant'))) return first;
+  const isGeneric = callee?.type === 'index_expression' && !field(callee, 'index')?.type.endsWith('_literal');
+  return callOf(reader.code(isGeneric ? field(callee, 'operand') : callee), given, tree.line);
+};
+
 export const GO: Rules = {
   ...SHARED,
   interpreted_string_literal: plainString,
@@ -254,9 +271,16 @@ export const GO: Rules = {
     line: tree.line,
   }),
   type_assertion_expression: (tree, reader) => reader.code(field(tree, 'operand')),
-  type_conversion_expression: (tree, reader) => reader.code(field(tree, 'operand')),
-  call_expression: (tree, reader) =>
-    callOf(reader.code(field(tree, 'function')), args(field(tree, 'arguments'), reader), tree.line),
+  type_conversion_expression: conversion,
+  call_expression: callRule,
+  type_identifier: SHARED.identifier as Rule,
+  package_identifier: SHARED.identifier as Rule,
+  qualified_type: (tree, reader) => ({
+    is: 'member',
+    of: reader.code(field(tree, 'package')),
+    name: reader.text(field(tree, 'name')),
+    line: tree.line,
+  }),
   composite_literal: composite,
   func_literal: (tree, reader) =>
     reader.fn({

@@ -33,6 +33,14 @@ const member: Rule = (tree, reader) => ({
   line: field(tree, 'property')?.line ?? tree.line,
 });
 
+/** A name such as `Gate.prototype.lock` or `[Symbol.dispose]`, however it is laid out. */
+function pathOf(tree: Tree | undefined, reader: Reader): string {
+  if (tree?.type === 'computed_property_name') return `[${pathOf(named(tree)[0], reader)}]`;
+  return tree?.type === 'member_expression'
+    ? `${pathOf(field(tree, 'object'), reader)}.${reader.text(field(tree, 'property'))}`
+    : reader.text(tree);
+}
+
 const FUNCTION = /^(arrow_function|function_expression|generator_function)$/;
 
 /** A function expression takes the name that it is assigned to. */
@@ -44,7 +52,7 @@ function namedValue(tree: Tree | undefined, name: string, reader: Reader): Code 
 const assignment: Rule = (tree, reader) => {
   const [left, right] = [field(tree, 'left'), field(tree, 'right')];
   if (right === undefined || !FUNCTION.test(right.type)) return assign(tree, reader);
-  const [name = '', parent, type] = reader.text(left).split('.').reverse();
+  const [name = '', parent, type] = pathOf(left, reader).split('.').reverse();
   const owner = parent === 'prototype' && type ? reader.classNamed(type, tree.line) : undefined;
   const value = reader.fn({
     ...fn(right, reader),
@@ -82,7 +90,7 @@ function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
 
 const fn = (tree: Tree, reader: Reader) => {
   const single = field(tree, 'parameter');
-  const name = reader.text(field(tree, 'name')).replace(/^#/, '');
+  const name = pathOf(field(tree, 'name'), reader).replace(/^#/, '');
   const body = field(tree, 'body');
   return {
     name,
@@ -216,10 +224,6 @@ export const JAVASCRIPT: Rules = {
   undefined: ({ line }) => ({ is: 'constant', value: null, isUndefined: true, line }),
   regex: constant('a pattern'),
   await_expression: awaited,
-  as_expression: (tree, reader) => reader.code(named(tree)[0]),
-  satisfies_expression: (tree, reader) => reader.code(named(tree)[0]),
-  non_null_expression: inner,
-  type_assertion: inner,
   type_annotation: nothing,
   type_arguments: nothing,
   interface_declaration: nothing,
@@ -256,7 +260,7 @@ export const JAVASCRIPT: Rules = {
   },
   new_expression: (tree, reader) => {
     const node = field(tree, 'constructor');
-    const name = reader.text(node).split('.').at(-1) ?? '';
+    const name = pathOf(node, reader).split('.').at(-1) ?? '';
     return {
       ...call(undefined, name, args(field(tree, 'arguments'), reader), tree.line),
       makes: true,

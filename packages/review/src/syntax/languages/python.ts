@@ -31,6 +31,13 @@ const argument = (tree: Tree, reader: Reader): Argument =>
     ? { name: reader.text(field(tree, 'name')), value: reader.code(field(tree, 'value')) }
     : { value: reader.code(tree) };
 
+/** `typing.cast(Type, value)`. SQLAlchemy's namesake is an ordinary call. */
+function isCast(call: Tree, reader: Reader): boolean {
+  const callee = reader.text(field(call, 'function'));
+  const path = callee === 'cast' ? `${reader.unit.modules.get(callee) ?? 'typing'}.cast` : callee;
+  return /^(typing(_extensions)?|tp?)\.cast$/.test(path);
+}
+
 function parameters(tree: Tree | undefined, reader: Reader): Parameter[] {
   return (tree ? named(tree) : [])
     .filter(({ type }) => !/separator/.test(type))
@@ -153,6 +160,8 @@ export const PYTHON: Rules = {
   }),
   call: (tree, reader) => {
     const given = field(tree, 'arguments');
+    const operand = given && isCast(tree, reader) && named(given)[1];
+    if (operand) return argument(operand, reader).value;
     const all =
       given?.type === 'argument_list'
         ? named(given).map((one) => argument(one, reader))
