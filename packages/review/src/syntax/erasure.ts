@@ -49,8 +49,8 @@ function comparedTypes(tree: Tree, source: string, next: RegExp): Erasure | unde
   const { start } = operator;
   const text = source.slice(start, start + LONGEST_TYPE);
   let depth = 0;
-  for (const { 0: sign, index } of text.matchAll(/[=-]>|&&|\|\||[<>()[\]{}]/g)) {
-    if (sign === '&&' || sign === '||') break;
+  for (const { 0: sign, index } of text.matchAll(/[=-]>|&&|\|\||[=+<>()[\]{}]/g)) {
+    if (/^(&&|\|\||=|\+)$/.test(sign)) break;
     if (sign.length === 1) depth += '<([{'.includes(sign) ? 1 : -1;
     if (depth > 0) continue;
     const isType = sign === '>' && next.test(text.slice(index + 1));

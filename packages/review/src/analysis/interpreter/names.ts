@@ -18,7 +18,7 @@ import { isExternalObject, NULL, unknown, type Value } from '../values/value.ts'
 import { assign } from './assignment.ts';
 import { call } from './calls.ts';
 import type { Interpreter } from './interpreter.ts';
-import { isBareCall, mayStop } from './stops.ts';
+import { bareCallAt, mayStop } from './stops.ts';
 
 /** Languages in which a bare name may be a field. */
 const IMPLICIT_SELF = new Set(['java', 'kotlin', 'csharp', 'ruby']);
@@ -84,9 +84,9 @@ export class Names {
     if (fn !== undefined && fn.owner === undefined)
       return on({ is: 'function', fn, scope: this.#interpreter.scope(fn, { unit: fn.unit }) });
     if (scope.unit.imports.has(name) && DURATION.test(name)) return on(withOrigin(unknown(name), 'constant'));
-    const next = isBareCall(name, line, scope)
-      ? mayStop(this.#interpreter, { name }, line, state, scope)
-      : state;
+    const use = bareCallAt(name, line, scope);
+    if (use === 'statement') return call(this.#interpreter, bare, state, scope);
+    const next = use === 'result' ? mayStop(this.#interpreter, { name }, line, state, scope) : state;
     return [{ how: 'on', value: this.#typed(unknown(name), name, scope), state: next }];
   }
 

@@ -39,16 +39,30 @@ export function stopped(interpreter: Interpreter, line: number, state: State, sc
     : state;
 }
 
-/** In Ruby, an unknown name that is a statement or a branch of its own is a call: `give_up unless locked`. */
-export function isBareCall(name: string, line: number, { fn, unit }: Scope): boolean {
-  if (unit.language !== 'ruby') return false;
+/**
+ * In Ruby, an unknown name that is a statement or a branch of its own is a call: `give_up unless locked`. As the
+ * `result` of a method, it may only read an attribute.
+ */
+export function bareCallAt(
+  name: string,
+  line: number,
+  { fn, unit }: Scope,
+): 'statement' | 'result' | undefined {
+  if (unit.language !== 'ruby') return undefined;
+  const isName = (one: Code | undefined): boolean =>
+    one?.is === 'name' && one.name === name && one.line === line;
   let isStatement = false;
   walk(fn.body, (code) => {
-    isStatement ||= statementsOf(code).some(
-      (one) => one?.is === 'name' && one.name === name && one.line === line,
-    );
+    isStatement ||= statementsOf(code).some(isName);
   });
-  return isStatement;
+  if (!isStatement) return undefined;
+  return resultsOf(fn.body).some(isName) ? 'result' : 'statement';
+}
+
+function resultsOf(code: Code | undefined): readonly (Code | undefined)[] {
+  if (code === undefined) return [];
+  const parts = code.is === 'block' ? code.items.slice(-1) : statementsOf(code);
+  return parts.length === 0 ? [code] : parts.flatMap(resultsOf);
 }
 
 function statementsOf(code: Code): readonly (Code | undefined)[] {
