@@ -1,6 +1,6 @@
 /** A rate limit beside a counter neither expires the counter's permits, nor makes it depend on a clock. */
 import { expect, test, vi } from 'vitest';
-import { scanFiles } from './project.ts';
+import { faultsIn, scanFiles } from './project.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -266,4 +266,20 @@ export const releaseSlot = () => redis.hincrby('slots', 'taken', -1);`;
   const found = await review(text);
   expect(found).toContain('client-clock');
   expect(found).not.toContain('semaphore-leak');
+});
+
+test("a window that ends by the client's clock is no finding, although a lock's deadline is", async () => {
+  const withResult = (script: string, result: string) => `import { redis } from './redis.js';
+const STEP = \`local ends = tonumber(redis.call('GET', KEYS[1]))
+if not ends or ends < tonumber(ARGV[1]) then
+  redis.call('SET', KEYS[1], ARGV[2])
+  ${script}\`;
+export async function tryAcquire(id) {
+  return (await redis.eval(STEP, 2, 'api:' + id, 'calls:' + id, Date.now(), Date.now() + 9000)) ${result};
+}`;
+  const window = withResult("redis.call('SET', KEYS[2], 0) end return redis.call('INCR', KEYS[2])", '<= 50');
+  expect(await faultsIn('a.js', window)).toEqual([]);
+  expect(await faultsIn('a.js', withResult('return 1 end return 0', '=== 1'))).toEqual([
+    'client-clock likely',
+  ]);
 });

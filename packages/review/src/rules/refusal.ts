@@ -36,8 +36,9 @@ export function possibleExits(refused: Hold, holds: readonly Hold[]): Unfollowed
   const usual = new Set(won.flatMap(({ unfollowed }) => unfollowed.map(signature)));
   const work = new Set(won.flatMap(({ criticalSection }) => [...criticalSection]));
   const { events } = refused;
-  // An exit after the work comes too late.
-  const end = isReleased ? events.findLastIndex((event) => work.has(stepId(event))) + 1 : undefined;
+  // An exit after the work comes too late. But work such as an assignment is not visible.
+  const end =
+    isReleased && work.size > 0 ? events.findLastIndex((event) => work.has(stepId(event))) + 1 : undefined;
   return events
     .slice(0, end)
     .filter(isUnfollowed)
@@ -108,6 +109,19 @@ export function ignoresRefusal(all: readonly Hold[]): boolean {
       holds.filter((hold) => hold.got === got && releases(hold)).flatMap((hold) => [...hold.criticalSection]);
     const unprotected = new Set(sections('no'));
     return unprotected.size > 0 && sections('yes').every((work) => unprotected.has(work));
+  });
+}
+
+export const GRANT = /^(true|\{random\})(,null)?$/;
+
+/** For a semaphore: in some entry point, a refused caller does a holder's work, or is always told that it may. */
+export function mayAdmitRefused(all: readonly Hold[]): boolean {
+  return groupBy(all, ({ entry }) => entry).some((holds) => {
+    const won = holds.filter(({ got }) => got === 'yes');
+    // Where no holder releases, a refused caller that does so only rolls back its attempt.
+    if (won.some(releases)) return ignoresRefusal(holds);
+    const refused = holds.filter(({ got }) => got === 'no');
+    return refused.length > 0 && refused.every(({ result }) => GRANT.test(result)) && !differ(won, refused);
   });
 }
 
