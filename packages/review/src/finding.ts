@@ -28,6 +28,8 @@ export interface DetailedFinding extends Finding {
   readonly lock: string;
   /** The lab's scenario whose diagram explains it, if there is one. */
   readonly scenario: string | undefined;
+  /** The text of `fix`, as prose and code in turn. */
+  readonly fixParts: readonly string[];
   readonly code: readonly { readonly line: number; readonly text: string }[];
   readonly silenced?: string;
 }

@@ -16,6 +16,7 @@ import type { Confidence } from './rules/fault.ts';
 import { wholeSemaphore } from './rules/fixes.ts';
 import { hasLiteral } from './rules/hold.ts';
 import type { Verdict } from './rules/judge.ts';
+import { partsOf, withoutMarkup } from './rules/markup.ts';
 import type { Violation } from './rules/rule.ts';
 import { RULES } from './rules/rules.ts';
 import { guessedTtl, type Ttl, ttlOf } from './rules/ttl.ts';
@@ -283,7 +284,12 @@ function explained(found: Found, source: Source, project: readonly Source[], sho
   const { text, language, context } = source;
   const rule = RULES[fault];
   const { title, why, fix: ofLock, shown: diagram } = { ...rule, ...(variant && rule.variants?.[variant]) };
-  const fix = (verdict.kind === 'lock' && ofLock) || wholeSemaphore;
+  const client = verdict.client ?? clientOf(source, line, project);
+  const ttl = ttlFor(found, language);
+  const fix =
+    verdict.kind === 'lock' && ofLock
+      ? ofLock(client, ttl, verdict.library)
+      : wholeSemaphore(client, ttl, [...new Set(verdict.limited?.map(readableKey))]);
   const from = Math.max(1, line - CONTEXT_LINES);
   const code = text
     .split('\n')
@@ -298,7 +304,8 @@ function explained(found: Found, source: Source, project: readonly Source[], sho
     lock: `${verdict.file}:${verdict.line}`,
     title,
     why,
-    fix: fix(verdict.client ?? clientOf(source, line, project), ttlFor(found, language), verdict.library),
+    fix: withoutMarkup(fix),
+    fixParts: partsOf(fix),
     shown,
     scenario: diagram?.scenario,
     ...(context && { context }),

@@ -1,6 +1,7 @@
 /** A lock's expiry as source code, in each of the forms that the clients take. */
 import type { Expiry } from '../analysis/values/event.ts';
 import type { Language } from '../syntax/code.ts';
+import { code } from './markup.ts';
 
 export interface Ttl {
   /** SET's option, and its argument. */
@@ -27,7 +28,7 @@ export function ttlOf(expiry: Expiry | undefined, language: Language): Ttl {
   return inAllForms(
     { amount, unit: 'ms' },
     language,
-    ` Replace ${amount} with the code's own expiry, in milliseconds.`,
+    ` Replace ${code(amount)} with the code's own expiry, in milliseconds.`,
   );
 }
 

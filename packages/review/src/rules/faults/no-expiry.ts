@@ -2,6 +2,7 @@
 
 import { wholeLock } from '../fixes.ts';
 import { isSlot } from '../lock.ts';
+import { code } from '../markup.ts';
 import { type Rule, violation } from '../rule.ts';
 import { timeoutOf } from '../timeout.ts';
 
@@ -10,7 +11,7 @@ export const noExpiry: Rule = {
   why: 'If the holder crashes, the lock is never released and nobody can acquire it again.',
   fix: (client, ttl, library) =>
     library === 'redis-py'
-      ? `give the lock a timeout: r.lock(name, timeout=${ttl.seconds}).${ttl.caveat}`
+      ? `give the lock a timeout: ${code(`r.lock(name, timeout=${ttl.seconds})`)}.${ttl.caveat}`
       : library
         ? `give the lock an expiry: ${client.take(ttl)}.${ttl.caveat}`
         : wholeLock(client, ttl),
