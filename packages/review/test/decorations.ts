@@ -97,15 +97,10 @@ const beforeDots = (text: string): Decorator =>
 /** Comments on lines of their own. Commented-out code is no code. */
 const aboveStatements = (sign: string): Decorator[] =>
   [`it's done (once); see "a, b"`, 'store.del(key); return true'].map((text) => (node) => {
-    const indent = node.tree.rootNode.text
-      .split('\n')
-      [node.startPosition.row - node.tree.rootNode.startPosition.row]?.slice(0, node.startPosition.column);
-    return (
-      node.isNamed &&
-      STATEMENT.test(`${node.parent?.type}.`) &&
-      indent?.trim() === '' &&
-      at(node.startIndex, `${sign} ${text}\n${indent}`)
-    );
+    if (!node.isNamed || !STATEMENT.test(`${node.parent?.type}.`)) return false;
+    const { rootNode } = node.tree;
+    const indent = /\n([ \t]*)$/.exec(rootNode.text.slice(0, node.startIndex - rootNode.startIndex))?.[1];
+    return indent !== undefined && at(node.startIndex, `${sign} ${text}\n${indent}`);
   });
 
 const INLINE = ' /* a, (b) */ ';

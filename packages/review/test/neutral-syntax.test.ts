@@ -97,6 +97,24 @@ test.for([
   expect(await verdictOn(typescript(take, work))).toContain(finding);
 });
 
+test.for(['createClient()', 'createClient<Modules>()', '(await createClient()\n.connect()) as Client'])(
+  'knows that node-redis ignores positional options, if the client is `%s`',
+  async (client) => {
+    const { 'a.ts': text = '' } = typescript(TAKE, 'await charge(id)');
+    const imports = `import { createClient, type RedisClientType } from 'redis'; const redis = ${client};`;
+    expect(await verdictOn({ 'a.ts': text.replace(/.*/, imports) })).toContain('two-holders certain');
+  },
+);
+
+test.for(['redis?.set', 'redis\n?.set<string>'])('doubts a check for null after `%s`', async (set) => {
+  const source = `export async function pay(token) {
+  const ok: unknown = (await ${set}('lock:pay', token, 'PX', 9000, 'NX')) as Reply;
+  if (ok === null) return;
+  try { await charge(); } finally { await redis?.eval(${UNLOCK}, 1, 'lock:pay', token); }
+}`;
+  expect(await verdictOn({ 'a.ts': source })).toEqual(['note']);
+});
+
 test('sees the await before a conditional call in C#', async () => {
   const withWork = (work: string) => ({
     'A.cs': `class A { async Task Pay(IDatabase redis) {

@@ -9,7 +9,7 @@ import { dirname, join, resolve } from 'node:path';
 import type { Candidate } from '../candidates/candidates.ts';
 import type { Source } from '../files/load.ts';
 import type { Call, Code, SpelledCommand } from '../syntax/code.ts';
-import { namesIn } from '../syntax/walk.ts';
+import { namesIn, walk } from '../syntax/walk.ts';
 import { CLIENTS } from './clients.ts';
 import { importedClients, importsModule } from './detect-client.ts';
 import type { Fault } from './fault.ts';
@@ -19,8 +19,32 @@ import { RULES } from './rules.ts';
 const NX = /^nx$/i;
 const EXPIRY = /^[ep]x(at)?$/i;
 /** What version 3 does not have. */
-const SINCE_VERSION_4 = /@redis\/client|RedisClientType|\.connect\(\)|\barguments: \[|\b(NX: true|[EP]X: )/;
-const LEGACY_MODE = /legacyMode: true|\.legacy\(\)/;
+const NAMES_SINCE_VERSION_4 = /@redis\/client|RedisClientType/;
+const isSinceVersion4 = (code: Code): boolean =>
+  isCallOf(code, 'connect') || optionIn(code, /^(arguments|NX|[EP]X)$/) !== undefined;
+
+function isLegacyMode(code: Code): boolean {
+  const option = optionIn(code, /^legacyMode$/);
+  return isCallOf(code, 'legacy') || (option?.is === 'constant' && option.value === true);
+}
+
+const isCallOf = (code: Code, method: string): boolean =>
+  code.is === 'call' && code.name === method && code.of !== undefined && code.args.length === 0;
+
+const optionIn = (code: Code, name: RegExp): Code | undefined =>
+  code.is === 'object'
+    ? code.entries.find(([key]) => key.is === 'constant' && name.test(String(key.value)))?.[1]
+    : undefined;
+
+/** Every expression and statement of the file. */
+function codeIn({ unit }: Source): Code[] {
+  if (unit === undefined) return [];
+  const fields = unit.classes.flatMap((one) => [...one.fields.values()]);
+  const all: Code[] = [];
+  for (const body of [unit.top, ...unit.functions.map((fn) => fn.body), ...fields])
+    walk(body, (code) => all.push(code));
+  return all;
+}
 
 /** Corrects the verdict on a lock, which was reached as if every option took effect. */
 export function withIgnoredOptions(
@@ -79,26 +103,40 @@ function ignoredOptions(call: Call, source: Source, project: readonly Source[]):
   if (miscased.length + positional.length === 0) return [];
   const origin = nodeRedisOrigin(call, source, project);
   if (origin === undefined) return [];
-  const text = `${source.text}\n${origin.text}`;
-  if (LEGACY_MODE.test(text)) return miscased;
+  const code = [source, origin].flatMap(codeIn);
+  if (code.some(isLegacyMode)) return miscased;
   const major = declaredMajor(dirname(resolve(origin.path)));
-  return (major === undefined ? SINCE_VERSION_4.test(text) : major >= 4)
-    ? [...miscased, ...positional]
-    : miscased;
+  const isRecent =
+    major === undefined
+      ? NAMES_SINCE_VERSION_4.test(`${source.text}\n${origin.text}`) || code.some(isSinceVersion4)
+      : major >= 4;
+  return isRecent ? [...miscased, ...positional] : miscased;
 }
 
 /** The file that declares the receiver as a node-redis client. A wrapper might translate the options. */
 function nodeRedisOrigin({ of }: Call, source: Source, project: readonly Source[]): Source | undefined {
   if (of?.is !== 'name' && of?.is !== 'member') return undefined;
-  const declaration = new RegExp(
-    `\\b${of.name.replace(/\W/g, '.?')}(!?: RedisClientType|(: [^=\\n]+)?\\s*=\\s*(await )?(\\w+\\.)?create(Client|Cluster)\\()`,
-  );
+  const annotation = new RegExp(`\\b${of.name.replace(/\W/g, '.?')}!?: RedisClientType`);
   const modules =
     importedClients(source).length > 0 ? [source] : project.filter((one) => importsModule(source, one));
   return modules.find((one) => {
     const clients = importedClients(one);
-    return clients.length === 1 && clients[0] === CLIENTS.nodeRedis && declaration.test(one.text);
+    const isDeclared = annotation.test(one.text) || createsClient(one, of.name);
+    return clients.length === 1 && clients[0] === CLIENTS.nodeRedis && isDeclared;
   });
+}
+
+/** `name = createClient()`, also with further calls such as `.connect()` after it. */
+function createsClient(source: Source, name: string): boolean {
+  const values = [
+    ...(source.unit?.classes.flatMap(({ fields }) => fields.get(name) ?? []) ?? []),
+    ...codeIn(source).flatMap((code) =>
+      code.is === 'assign' && 'name' in code.target && code.target.name === name ? code.value : [],
+    ),
+  ];
+  const creates = (code: Code | undefined): boolean =>
+    code?.is === 'call' && (/^create(Client|Cluster)$/.test(code.name) || creates(code.of));
+  return values.some(creates);
 }
 
 const NODE_REDIS_MAJOR_VERSION = /"redis":\s*"[\^~=v]?(\d+)/;

@@ -59,6 +59,8 @@ export type Code =
       readonly args: readonly Argument[];
       /** `new X(…)` */
       readonly makes?: boolean;
+      /** `receiver?.name(…)` in JavaScript */
+      readonly isOptional?: true;
       /** Set by `markSpelledCommands`, once all files are parsed. */
       spells?: SpelledCommand;
       /** Set by the interpreter once it has found the function that is called. An `iterator` is also `async`. */

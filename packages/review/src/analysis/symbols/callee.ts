@@ -201,10 +201,13 @@ export function parameterNamed(name: string, scope: Scope | undefined): Paramete
   );
 }
 
+/** These say no more than a missing annotation does. */
+const ANY_TYPE = /^(any|(typing\.)?Any|mixed|unknown|dynamic|interface\{\})\??$/;
+
 export function declaredType(name: string, scope: Scope): string | undefined {
-  return (
+  const type =
     parameterNamed(name, scope)?.type ??
     scope.class?.types.get(name) ??
-    scope.class?.parameters.find((parameter) => parameter.name === name)?.type
-  );
+    scope.class?.parameters.find((parameter) => parameter.name === name)?.type;
+  return type !== undefined && ANY_TYPE.test(type) ? undefined : type;
 }

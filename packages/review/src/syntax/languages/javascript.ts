@@ -256,7 +256,11 @@ export const JAVASCRIPT: Rules = {
   call_expression: (tree, reader) => {
     const given = field(tree, 'arguments');
     if (given?.type === 'template_string') return reader.code(given);
-    return callOf(reader.code(field(tree, 'function')), args(given, reader), tree.line);
+    const callee = field(tree, 'function');
+    const code = callOf(reader.code(callee), args(given, reader), tree.line);
+    return code.is === 'call' && callee && child(callee, 'optional_chain')
+      ? { ...code, isOptional: true }
+      : code;
   },
   new_expression: (tree, reader) => {
     const node = field(tree, 'constructor');
