@@ -50,7 +50,7 @@ async function keepsFindings([title, given]: Example, numRuns: number): Promise<
       const after = await review(files, decorations);
       expect(after.report, `${title}\n${after.text}`).toEqual(before.report);
     }),
-    { seed: SEED + possible.length, numRuns, unbiased: true },
+    { seed: SEED + possible.length, numRuns },
   );
 }
 
