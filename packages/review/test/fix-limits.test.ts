@@ -31,6 +31,18 @@ test('the fix for a semaphore leaves a limit that was not understood to the user
   expect(fixes).toEqual([expect.stringContaining('keep any other that the code has')]);
 });
 
+test('a key that a caller passes is not taken for a second limit', async () => {
+  const fixes = await fixesFor({
+    'a.js': `const ENTER = "if redis.call('SCARD', KEYS[1]) >= 4 then return 0 end return redis.call('SADD', KEYS[1], ARGV[1])";
+const acquirePermit = (key, id) => redis.eval(ENTER, 1, key, id);
+export async function render(id) {
+  if (!(await acquirePermit('permits', id))) return;
+  try { await draw(); } finally { await redis.srem('permits', id); }
+}`,
+  });
+  expect(fixes).toEqual([expect.stringContaining('keep any other that the code has')]);
+});
+
 test.for([
   ['2', 'take.Do(c, key, seconds)'],
   ['2', 'take.DoContext(ctx, c, key, seconds)'],
