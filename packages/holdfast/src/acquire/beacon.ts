@@ -30,6 +30,8 @@ export class Beacon {
     this.timer = undefined;
     if (pollers.size === 0 || session.closed) return;
     this.start();
+    // The process info is written with the renewals, which nothing else prompts in a process that only waits.
+    session.renewals.renewDue(session.clock.now());
     const since = session.clock.now() - BEACON_EVERY_MS;
     if (this.isWriting || !pollers.values().some(({ first }) => (first?.startedAt ?? Infinity) <= since))
       return;

@@ -14,3 +14,14 @@ test('a long wait after a short one does not set a timer every few milliseconds'
     await lease.release();
     await waiting;
   }));
+
+test('a process that only waits keeps writing its process info, which would expire after an hour', () =>
+  inVirtualTime(async (open) => {
+    const [leader, standby] = [open().holdfast, open().holdfast];
+    const lease = await leader.lock('job').acquire({ ttlMs: 600_000 });
+    const waiting = standby.lock('job').acquire({ waitMs: Infinity });
+    await sleep(3_700_000);
+    expect((await leader.inspect('job')).queue).toMatchObject([{ waiter: { pid: process.pid } }]);
+    await lease.release();
+    await waiting;
+  }));
