@@ -13,13 +13,15 @@ import { kindOf } from './scan.ts';
 export interface Elsewhere {
   /** Each is named by its whole key. */
   readonly found: readonly InspectedEntry[];
-  /** False if the search was cut short or impossible. */
+  /** False if the search was cut short or impossible, or an ACL rule hides a match. */
   readonly complete: boolean;
 }
 
 const MAX_KEYS = 10_000;
 const WITHIN_MS = 2_000;
 const MAX_INSPECTED = 10;
+/** Most applications have the prefix of the manual's examples, so it is tried even without a search. */
+const MANUALS_PREFIX = 'lock:';
 
 interface Search {
   /** Leaves out the other kinds. */
@@ -36,9 +38,14 @@ async function matches(
   if (session.prefix !== '' || pattern.startsWith('*')) return { keys: [], complete: true };
   try {
     const bounds = { maxKeys: MAX_KEYS, withinMs };
-    const { found, cut, unreachable } = await findAll(session, `*:${keyPattern(pattern, '')}`, bounds);
+    const { found, cut, denied, unreachable } = await findAll(
+      session,
+      `*:${keyPattern(pattern, '')}`,
+      bounds,
+    );
     const wanted = found.filter((one) => kind === undefined || kindOf(one) === kind);
-    return { keys: wanted.map(({ name }) => name), complete: cut === undefined && unreachable === undefined };
+    const complete = cut === undefined && denied === 0 && unreachable === undefined;
+    return { keys: wanted.map(({ name }) => name), complete };
   } catch {
     return { keys: [], complete: false };
   }
@@ -51,8 +58,12 @@ export async function nameElsewhere(
   search?: Search,
 ): Promise<Elsewhere> {
   const { keys, complete } = await matches(session, escapeGlob(name), search);
-  const reads = keys.slice(0, MAX_INSPECTED).map((key) => lookUp(session, key).catch(() => undefined));
-  const all = (await Promise.all(reads)).filter((one) => one !== undefined);
+  const isWanted = (one: InspectedEntry) => search?.kind === undefined || one.state.kind === search.kind;
+  // Only its kind shows that a guessed key exists, since any other name reads as a free lock.
+  const guesses = complete || search?.kind === undefined ? [] : [keyPattern(name, MANUALS_PREFIX)];
+  const tried = [...new Set([...guesses, ...keys])].slice(0, MAX_INSPECTED);
+  const reads = await Promise.all(tried.map((key) => lookUp(session, key).catch(() => undefined)));
+  const all = reads.filter((one) => one !== undefined).filter(isWanted);
   // Nothing on the server tells the prefix of an idle semaphore.
   const found = all.filter(
     ({ state, location }) =>
