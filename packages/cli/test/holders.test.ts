@@ -35,6 +35,15 @@ test('rows, wait chains and show begin with the oldest holder, and JSON with the
   ]);
 });
 
+test('a row names the holder that has missed a renewal, with its token', { tags: ['extended'] }, async () => {
+  await pdf('healthy').acquire();
+  const silent = await pdf('silent').acquire({ renewEveryMs: 100 });
+  silent.stopRenewing();
+  await expect
+    .poll(async () => (await run(server.url, ['ls'])).stdout, { timeout: 30_000 })
+    .toMatch(new RegExp(`\\(silent\\) and 1 more NO RENEWAL by 1 .* ${silent.fencingToken}$`, 'm'));
+});
+
 test('show and run say who has reserved a lock', { tags: ['extended'] }, async () => {
   const staging = instanceOn(server.url, { prefix: 'lock', label: 'staging\n' });
   await staging.lock('report', { minHoldMs: 600_000 }).use(() => {});

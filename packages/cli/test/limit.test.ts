@@ -102,3 +102,68 @@ test("at 80 columns, the live view counts an operator's limit, and keeps its age
   expect(lines[0]).toContain("1 with an operator's limit");
   expect(lines[3]).toMatch(/ 3 +100 by OPERATOR 100 min ago$/);
 });
+
+describe('without --prefix and without SCAN, limit', () => {
+  async function start() {
+    const { cli, app, clients } = await onServers(1);
+    await clients[0]?.call('ACL', 'SETUSER', 'default', '-scan');
+    return { cli, app };
+  }
+
+  test("refuses a semaphore under the manual's prefix", async () => {
+    const { cli, app } = await start();
+    const vendor = app('lock').semaphore('vendor', { limit: 10 });
+    await vendor.acquire();
+    const refused = await cli('limit', 'vendor', '2');
+    expect(refused).toMatchObject({ code: 64, stdout: '' });
+    expect((await cli(...suggestedIn(refused.stderr))).code).toBe(0);
+    expect((await vendor.inspect()).limit).toBe(2);
+  });
+
+  test('refuses an idle one too, but not a lock', { tags: ['extended'] }, async () => {
+    const { cli, app } = await start();
+    await app('lock')
+      .semaphore('idle', { limit: 10 })
+      .use(() => {});
+    await app('lock').lock('plain').acquire();
+    for (const change of ['2', '--remove']) expect((await cli('limit', 'idle', change)).code).toBe(64);
+    expect((await cli('limit', 'plain', '2')).code).toBe(0);
+  });
+
+  test('says every time that it cannot rule out another prefix', { tags: ['extended'] }, async () => {
+    const { cli, app } = await start();
+    const note = expect.stringContaining('the search under other prefixes was incomplete');
+    await app('shop').semaphore('vendor', { limit: 10 }).acquire();
+    for (const change of ['2', '2', '--remove'])
+      expect(await cli('limit', 'vendor', change)).toMatchObject({ code: 0, stderr: note });
+    await app(false).semaphore('vendor', { limit: 10 }).acquire();
+    const { stdout, stderr } = await cli('limit', 'vendor', '3', '--json');
+    expect([JSON.parse(stdout), JSON.parse(stderr)]).toMatchObject([{ limit: 3, note }, { note }]);
+    expect(await cli('limit', 'vendor', '3', '--prefix', 'shop')).toMatchObject({ code: 0, stderr: '' });
+  });
+});
+
+test("limit cannot rule out a prefix that the user's ACL rule hides", { tags: ['extended'] }, async () => {
+  const { cli, app, clients } = await onServers(1);
+  await app('shop')
+    .semaphore('vendor', { limit: 10 })
+    .use(() => {});
+  await clients[0]?.call('ACL', 'SETUSER', 'default', 'resetkeys', '~vendor', '~holdfast:*');
+  for (const permits of ['2', '3'])
+    expect((await cli('limit', 'vendor', permits)).stderr).toContain('was incomplete');
+});
+
+test("a limit below the permits in use is shown only if it is an operator's", async () => {
+  const { cli, app } = await onServers(1);
+  const [web, batch] = [10, 3].map((limit) => app('lock').semaphore('vendor', { limit }));
+  await batch.acquire();
+  await web.acquire(6);
+  await (await batch.tryAcquire())?.release();
+  const read = async () => {
+    const results = await Promise.all([cli('show', 'lock:vendor'), cli('ls')]);
+    return results.map(({ stdout }) => /(?:State:|vendor +semaphore) +(.*?)(?:\n| {2})/.exec(stdout)?.[1]);
+  };
+  expect(await read()).toEqual(['7 permits held', '7']);
+  await web.setLimit(3);
+  expect(await read()).toEqual(['7 of 3 permits held', '7/3']);
+});

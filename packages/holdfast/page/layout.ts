@@ -2,9 +2,9 @@
  * Places the boxes of the wait-for graph, and routes its arrows so that none passes behind a box.
  *
  * Most waits are drawn in columns, with each waiter to the left of what it waits for. That works only while
- * every arrow ends in the next column. A part of the graph with a cycle or a shortcut is *stacked* instead:
- * its boxes form one column, which also fits a phone, and its long arrows run in vertical *lanes* beside
- * them.
+ * every arrow ends in the next column. A part of the graph that has a cycle or a shortcut, or is too wide for
+ * the window, is *stacked* instead: its boxes form one column, which also fits a phone, and its long arrows run
+ * in vertical *lanes* beside them.
  */
 import { cyclicLinks, type Graph, inWaitingOrder, type Link, neighboursIn, reachableFrom } from './graph.ts';
 
@@ -38,17 +38,18 @@ const PORT_OFFSET = 6;
 /** How often the rows of all columns are sorted. */
 const SWEEPS = 4;
 
-export function layout(graph: Graph, heightOf: HeightOf): Layout {
+export function layout(graph: Graph, heightOf: HeightOf, maxWidth: number): Layout {
   const order = inWaitingOrder(graph);
   const columnOf = assignColumns(order, graph.links);
   const neighbours = neighboursIn(graph);
   const longLinks = graph.links.filter(({ from, to }) => columnOf(to) !== columnOf(from) + 1);
+  const cutOff = graph.links.filter(({ to }) => widthOf(columnOf(to) + 1) > maxWidth);
   const stacked = new Set<string>();
   const cyclic = cyclicLinks(graph);
   const onCycle = new Set(cyclic.map(({ from }) => from));
   // Cycles come first, so that a deadlock is at the top of the page however many others wait behind it.
   const cyclesFirst = [...order.filter((id) => onCycle.has(id)), ...order.filter((id) => !onCycle.has(id))];
-  for (const { from } of [...cyclic, ...longLinks]) {
+  for (const { from } of [...cyclic, ...longLinks, ...cutOff]) {
     if (stacked.has(from)) continue;
     const part = reachableFrom(from, neighbours);
     for (const id of cyclesFirst) if (part.has(id)) stacked.add(id);
@@ -68,6 +69,10 @@ export function layout(graph: Graph, heightOf: HeightOf): Layout {
     width: Math.max(above.width, below.width),
     height: above.height + below.height,
   };
+}
+
+function widthOf(columns: number): number {
+  return columns * BOX_WIDTH + (columns - 1) * GAP.column + 2 * MARGIN;
 }
 
 /** Puts each node one column to the right of the furthest earlier node that points to it. */
@@ -112,7 +117,7 @@ function inColumns(
   return {
     corners: new Map(graph.ids.map((id) => [id, cornerOf(id)])),
     paths: new Map(graph.links.map((link) => [link, pathOf(link)])),
-    width: (length - 1) * step + BOX_WIDTH + 2 * MARGIN,
+    width: widthOf(length),
     height: tops.at(-1) ?? 0,
   };
 }

@@ -1,9 +1,9 @@
 /**
- * Finds locks by their names, and by any process that holds them or waits for them. A row names only its
- * oldest holder, so the others are fetched while there is a search.
+ * Finds locks by their names, and by any process that holds them or waits for them. A row names only one
+ * holder, so the others are fetched while there is a search.
  */
 import { fold, searchTextOf, wordsOf } from '../src/integrations/ui/search.ts';
-import type { Data, Directory, ProcessInfo, Row } from './data.ts';
+import type { Data, Directory, Events, ProcessInfo, Row } from './data.ts';
 import { follow } from './server.ts';
 
 const PAUSE_MS = 1_000;
@@ -83,12 +83,11 @@ export class Search {
       this.isPending = false;
       this.onChange();
     };
-    const event = (value: unknown) => {
+    const event = (directory: Events['processes']) => {
       this.#end?.();
       const timer = setTimeout(() => this.#read(), this.data.last?.everyMs ?? PAUSE_MS);
       this.#end = () => clearTimeout(timer);
-      const directory = value as Directory;
-      if (directory.problem !== undefined) return problem(directory.problem);
+      if ('problem' in directory) return problem(directory.problem);
       this.gap = undefined;
       this.isPending = false;
       this.#locks = new Map(directory.locks.map((lock) => [lock.name, lock]));

@@ -1,4 +1,6 @@
 /** The browser's requests: event streams and forced releases. */
+import type { ReleaseReply } from '../src/integrations/ui/details.ts';
+import type { ErrorReply } from '../src/integrations/ui/messages.ts';
 import { settings } from './data.ts';
 import { decodeLeniently } from './route.ts';
 
@@ -44,8 +46,8 @@ const base = location.pathname.replace(/\/$/, '');
 export const hasToken = token !== '';
 const headers = { 'x-holdfast-token': token };
 
-export interface Listener {
-  event(value: unknown): void;
+interface Listener<Message = unknown> {
+  event(message: Message): void;
   problem(text: string): void;
   /** Called before `problem` if the dashboard has refused the token. */
   refused?(text: string): void;
@@ -56,7 +58,7 @@ export interface Listener {
  * `EventSource` cannot send the token. Hidden tabs disconnect, because browsers allow only six connections
  * per server.
  */
-export function follow(query: string, listener: Listener): () => void {
+export function follow<Message>(query: string, listener: Listener<Message>): () => void {
   let stopped = false;
   let connection = new AbortController();
   const pause = () => document.hidden && connection.abort();
@@ -110,7 +112,7 @@ async function listen(
   if (query !== '' && URL_TOO_LONG.includes(response.status)) return NAME_TOO_LONG;
   if (response.body === null || !response.headers.get('content-type')?.startsWith('text/event-stream')) {
     // An expired login typically redirects to an HTML page.
-    const { error } = (await withTimeout(response.json()).catch(() => ({}))) as { error?: string };
+    const { error } = (await withTimeout(response.json()).catch(() => ({}))) as Partial<ErrorReply>;
     if (response.status === 401 && error?.includes('#token=')) listener.refused?.(error);
     return error ?? unexpected(response);
   }
@@ -130,13 +132,9 @@ function unexpected({ status }: Response): string {
   return `unexpected response (HTTP ${status}); try reloading`;
 }
 
-interface ReleaseReply {
-  readonly outcome?: string;
-  readonly warning?: string;
-  readonly error?: string;
-}
+type AnyReply = Partial<ReleaseReply & ErrorReply>;
 
-export async function release(name: string, fencingToken: number): Promise<ReleaseReply> {
+export async function release(name: string, fencingToken: number): Promise<AnyReply> {
   const query = new URLSearchParams({ name, fencingToken: String(fencingToken) });
   const request = { method: 'POST', headers, signal: AbortSignal.timeout(RELEASE_TIMEOUT_MS) };
   const unknown = (reason: string) => ({
@@ -145,7 +143,7 @@ export async function release(name: string, fencingToken: number): Promise<Relea
   const response = await fetch(`${base}/release?${query}`, request).catch(() => undefined);
   if (response === undefined) return unknown(NO_RESPONSE);
   // A proxy or an expired login replies with an HTML page.
-  const reply = (await response.json().catch(() => ({}))) as ReleaseReply;
+  const reply = (await response.json().catch(() => ({}))) as AnyReply;
   if (reply.outcome !== undefined) return reply;
   const reason = reply.error ?? unexpected(response);
   const isRefused = response.status >= 400 && response.status < 500;

@@ -18,6 +18,7 @@ export async function onServers(count: number) {
   });
   const urls = servers.map(({ url }) => url).join();
   return {
+    clients,
     cli: (...args: string[]) => run(urls, count > 1 ? [...args, '--quorum', urls] : args),
     app(prefix: string | false) {
       const holdfast = new Holdfast(clients, { prefix, ttlMs: 600_000, commandTimeoutMs: 60_000 });

@@ -42,7 +42,7 @@ describe.skipIf(!hasBrowser('long names'))('in a browser', () => {
     }
     const tab = await scene.open({ width, hash: width > PHONE ? '#/lock/seats' : '' });
     await expect.poll(() => namesIn(tab), PATIENTLY).toEqual([...NAMES.toSorted(), 'seats']);
-    await tab.locator('.row .kind', { hasText: '20000 of 20000' }).waitFor();
+    await tab.locator('.row .kind', { hasText: '20,000 of 20,000' }).waitFor();
     expect(await cutOff(tab, '.row span', '.row')).toEqual([]);
     await tab.keyboard.press('g');
     const drawn = () => tab.locator('.waits .name .first').allTextContents();

@@ -20,8 +20,9 @@ import {
   rejectHost,
   rejectRead,
 } from './access.ts';
-import type { Details } from './details.ts';
+import type { Details, ReleaseReply } from './details.ts';
 import { PAGE } from './generated.ts';
+import type { ErrorReply, Events, Problem, Settings } from './messages.ts';
 import { pageQueryOf } from './paging.ts';
 import type { Watch } from './watch.ts';
 
@@ -80,7 +81,7 @@ function errorResponse(rejection: Rejection | undefined): HttpResponse | undefin
   return rejection && json({ error: rejection.message }, rejection.status);
 }
 
-function json(value: unknown, status = 200): HttpResponse {
+function json(value: ReleaseReply | ErrorReply, status = 200): HttpResponse {
   return {
     status,
     headers: { ...SECURITY_HEADERS, 'content-type': 'application/json' },
@@ -98,7 +99,7 @@ function page({ rules }: Parts): HttpResponse {
   const settings = JSON.stringify({
     release: rules.release,
     token: loginToken(rules),
-  });
+  } satisfies Settings);
   const policy = [
     "default-src 'none'",
     `script-src ${hashOf(PAGE.script)}`,
@@ -152,7 +153,7 @@ function events({ method, query }: HttpRequest, parts: Parts): HttpResponse {
 function follow(
   query: URLSearchParams,
   { watch, details, title, prefix }: Parts,
-  emit: (event: string) => (value: unknown) => void,
+  emit: <Name extends keyof Events>(event: Name) => (value: Events[Name]) => void,
 ): () => void {
   const name = query.get('name');
   if (name !== null) {
@@ -165,9 +166,9 @@ function follow(
 }
 
 /** Emits the graph after each poll of the list, so that the two agree. */
-function followGraph(watch: Watch, emit: (value: unknown) => void): () => void {
+function followGraph(watch: Watch, emit: (value: Events['waits']) => void): () => void {
   let state: 'idle' | 'reading' | 'stopped' = 'idle';
-  const send = (value: unknown) => {
+  const send = (value: Events['waits']) => {
     if (state === 'stopped') return;
     state = 'idle';
     emit(value);
@@ -185,7 +186,7 @@ function followGraph(watch: Watch, emit: (value: unknown) => void): () => void {
 }
 
 /** Emits the result of `read`, or its error, every second until the returned function is called. */
-function repeat(read: () => Promise<unknown>, emit: (value: unknown) => void): () => void {
+function repeat<T>(read: () => Promise<T>, emit: (value: NoInfer<T> | Problem) => void): () => void {
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
   const poll = async () => {
