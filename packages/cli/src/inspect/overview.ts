@@ -8,12 +8,15 @@ import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
 import { type QueuedLock, queueKeyAt } from '../internal.ts';
 import { type Entry, hasMissedRenewal, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
+import { listWithParkedIn, readParkedJobs } from './parked.ts';
 import { type Bounds, type Found, kindOf, type Scan, scanLocks } from './scan.ts';
 
 export interface Overview extends Omit<Scan, 'found'> {
   readonly entries: readonly Entry[];
   /** The entries that have waiters, as the search for deadlocks takes them. */
   readonly queued?: readonly QueuedLock[];
+  /** The BullMQ queues that may have parked jobs for the names that were searched for. */
+  readonly parkedIn?: readonly string[] | undefined;
   /** How many entries the time limit left unread. */
   readonly unread?: number;
   /** One for each entry whose inspection failed. */
@@ -80,7 +83,8 @@ export function deniedText(denied: number): string {
 
 export async function overview(session: AdminSession, pattern: string, bounds: Bounds): Promise<Overview> {
   const deadline = performance.now() + bounds.withinMs;
-  return await inspectAll(session, await findAll(session, pattern, bounds), deadline);
+  const seen = await inspectAll(session, await findAll(session, pattern, bounds), deadline);
+  return listWithParkedIn(seen, await readParkedJobs(session, seen.entries), pattern);
 }
 
 /** The entries are sorted by `urgency`, and then by name. `--json` prints them in this order. */

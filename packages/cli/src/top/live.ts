@@ -1,12 +1,13 @@
 /** Reads what the live view shows, continuing the scan of each server from one refresh to the next. */
 import { checkShards } from '../connect/servers.ts';
 import type { AdminSession } from '../connect/session.ts';
-import { isIdle } from '../inspect/entry.ts';
+import { type Entry, isIdle } from '../inspect/entry.ts';
 import { inspectAll, type Overview, scanServers } from '../inspect/overview.ts';
+import { listWithParkedIn, readParkedJobs } from '../inspect/parked.ts';
 import { passPrefixText, prefixesInUse, wrongPrefixHint } from '../inspect/prefixes.ts';
 import { shortRepeatedPrefixHint } from '../inspect/repeated-prefix.ts';
 import type { Bounds } from '../inspect/scan.ts';
-import type { DeadlockSearch, Deadlocks } from '../internal.ts';
+import { type DeadlockSearch, type Deadlocks, ParkedJobs } from '../internal.ts';
 import { Sweep } from './sweep.ts';
 import { deadlockSearch } from './waits.ts';
 
@@ -20,11 +21,14 @@ export interface LiveOverview extends Overview {
 
 /** How often the prefixes are searched for while there is a reason to name them. */
 const HINT_MS = 60_000;
+/** Finding the parked jobs takes a scan, so its result is reused for at least `ms`, and `factor` times its duration. */
+const PARKED_REUSE = { ms: 5_000, factor: 30 };
 
 export class LiveReader {
   /** By server address. */
   private sweeps = new Map<string, Sweep>();
   private readonly search: DeadlockSearch;
+  private parked = { jobs: new ParkedJobs(), reuseUntil: 0 };
   private hint: string | undefined;
   private hintAt = Number.NEGATIVE_INFINITY;
 
@@ -57,11 +61,20 @@ export class LiveReader {
     const needsHint = session.prefix === '' ? isPartial : seen.entries.length === 0;
     const repeated = seen.entries.every(isIdle) ? shortRepeatedPrefixHint(session, pattern) : undefined;
     return {
-      ...seen,
+      ...listWithParkedIn(seen, await this.parkedJobs(seen.entries), pattern),
       deadlocks: await this.search.among(seen.queued ?? []),
       partial: isPartial ? { passMs } : undefined,
       hint: repeated ?? (needsHint ? await this.prefixHint() : undefined),
     };
+  }
+
+  private async parkedJobs(entries: readonly Entry[]): Promise<ParkedJobs> {
+    const startedAt = performance.now();
+    if (startedAt < this.parked.reuseUntil) return this.parked.jobs;
+    const jobs = await readParkedJobs(this.session, entries);
+    const reuseMs = Math.max(PARKED_REUSE.ms, PARKED_REUSE.factor * (performance.now() - startedAt));
+    this.parked = { jobs, reuseUntil: startedAt + reuseMs };
+    return jobs;
   }
 
   private async prefixHint(): Promise<string | undefined> {
