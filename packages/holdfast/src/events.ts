@@ -41,7 +41,8 @@ export interface HoldfastEvents {
   detached: { name: string; fencingToken: number; heldMs: number };
   /**
    * A release has settled. The outcome `unknown` means that no reply came, and the release is retried until
-   * the lease expires.
+   * the lease expires. `unused` is set if no work has begun under the lease, as when `all()` gives back one part
+   * because another is taken.
    */
   released: {
     name: string;
@@ -49,6 +50,7 @@ export interface HoldfastEvents {
     heldMs: number;
     tookMs: number;
     outcome: ReleaseOutcome | 'unknown';
+    unused?: true;
   };
   /** A retried release got its reply, `lateMs` after the first attempt. */
   releasedLate: { name: string; fencingToken: number; lateMs: number; outcome: ReleaseOutcome };
