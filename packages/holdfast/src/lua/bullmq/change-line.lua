@@ -5,7 +5,7 @@
 -- ARGV[2] wantedDepth  the position of that line among the job's lines, from 1
 -- ARGV[3…] the positions of the earlier lines in which it gives up its place. A throttle has changed the
 --   order of the parts, so the job waits without their permits
--- Returns {the jobs to call, 1 if the job is due or else 0}
+-- Returns {the jobs to promote, 1 if the job is due or else 0}
 local prefix = KEYS[1]
 local jobId, wantedDepth = ARGV[1], ARGV[2]
 --! bullmq/job-lines
@@ -16,14 +16,14 @@ if not place then return { {}, 0 } end
 
 local depth = math.min(tonumber(wantedDepth), #place.lines)
 leaveLines(queue, jobId, place, depth)
-local isDue = advance(queue, jobId, place, depth, isInFront(queue, jobId, place))
-if not isDue then redis.call('zrem', queue.calls, jobId) end
+local isDue = advance(queue, jobId, place, depth, isWithinWidth(queue, jobId, place))
+if not isDue then redis.call('zrem', queue.deadlines, jobId) end
 for i = 3, #ARGV do
   local overtaken = tonumber(ARGV[i])
   if overtaken < place.depth then
     local line = place.lines[overtaken]
     redis.call('zrem', queue.line .. line[1], jobId)
-    callFront(queue, line[1], line[2])
+    advanceLine(queue, line[1], line[2])
   end
 end
-return { queue.called, isDue and 1 or 0 }
+return { queue.toPromote, isDue and 1 or 0 }

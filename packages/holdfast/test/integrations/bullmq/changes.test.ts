@@ -146,7 +146,7 @@ describe.concurrent('a backlog keeps moving', () => {
   test('beside workers without locked()', EXTENDED, async () => {
     await using app = await startApp();
     const { blocker, process } = await withBacklog(app, 30);
-    // Its process still calls jobs, but only the other worker fetches them.
+    // Its process still promotes jobs, but only the other worker fetches them.
     await process.worker.pause();
     await app.startWorker({ isPlain: true });
     await blocker.release();

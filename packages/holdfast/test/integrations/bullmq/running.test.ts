@@ -273,6 +273,8 @@ describe.concurrent('wrong arguments', () => {
     expect(call(app.queue, anyLock(), anyLock)).toThrow('expected a function');
     expect(call(app.queue, anyLock)).toThrow('expected a function');
     expect(call(app.queue, anyLock, async function* () {})).toThrow('generator');
+    const other = Object.create(app.queue, { keys: { value: { ...app.queue.keys, delayed: 'later' } } });
+    expect(call(other, anyLock, anyLock)).toThrow('does not know the keys');
   });
 
   test("BullMQ's PostgreSQL backend is refused at once", async () => {
@@ -381,8 +383,8 @@ describe.concurrent('a fault postpones jobs, and the Queue emits it', () => {
         const moveToDelayed = job.moveToDelayed.bind(job);
         job.moveToDelayed = async (...args) => {
           await grant('-@all');
-          // Another process does this if the worker is cut off for longer than the deadline of a call.
-          await new Lines(app.queue, { call() {}, hurry() {} }).leave(job.id as string, 'overdue');
+          // The sweep of 4.0 removes its place and its deadline if the worker is cut off for that long.
+          await new Lines(app.queue, () => {}).leave(job.id as string, 'failed', job.attemptsStarted);
           await blocker.release();
           await moveToDelayed(...args);
         };

@@ -129,7 +129,7 @@ describe.concurrent('the order', () => {
     await blocker.release();
     await worker.resume();
     await app.completed(153);
-    // Without hurrying, all but its first job would start after the last of the others.
+    // Without expediting, all but its first job would start after the last of the others.
     const lastOther = app.runs.findLastIndex(({ name }) => name === 'other');
     expect(app.runs.slice(0, lastOther).filter(({ name }) => name === 'light').length).toBeGreaterThan(9);
   });
@@ -333,7 +333,7 @@ describe.concurrent('idle permits', () => {
   );
 });
 
-test('a lockOf that is slower than the deadline of a call keeps its place', NIGHTLY, async () => {
+test("a lockOf that is slower than a job's deadline keeps its place", NIGHTLY, async () => {
   await using app = await startApp();
   const blocker = await app.outside.lock('acme').acquire();
   await app.startWorker({

@@ -5,13 +5,16 @@
 --     "depth": 1, "reached": 3 }
 -- `lines` has the name and the width of each line that the job may need. The job stands in the first `depth`
 -- of them, and has once been in the first `reached`.
+--! bullmq/queue-keys
 
--- Returns what the other functions need. `called` collects the jobs that the caller has to promote.
+-- Returns what the other functions need. `toPromote` collects the jobs that have become due, each as {its id,
+-- its delay or ''}. A script returns them, and its client promotes them.
 local function openLines(prefix)
   local time = redis.call('time')
   return {
-    line = prefix .. 'line:', places = prefix .. 'places', calls = prefix .. 'calls', turns = prefix .. 'turns',
-    now = time[1] * 1000000 + time[2], deadline = time[1] + JOB_CALL_SECONDS, called = {},
+    prefix = prefix, line = prefix .. 'line:', places = prefix .. 'places',
+    deadlines = prefix .. 'calls', promoted = prefix .. 'turns',
+    now = time[1] * 1000000 + time[2], deadline = time[1] + JOB_DEADLINE_SECONDS, toPromote = {},
   }
 end
 
@@ -20,8 +23,8 @@ local function readPlace(places, jobId)
   return text and cjson.decode(text)
 end
 
--- Adds the job to its next line, behind the jobs of the same priority. If it has had its turn there and has
--- stepped aside, it goes before them, or it would starve while two of its locks are both contended.
+-- Adds the job to its next line, behind the jobs of the same priority. If it has been due there and has stepped
+-- aside, it goes before them, or it would starve while two of its locks are both contended.
 local function joinNextLine(queue, jobId, place)
   place.depth = place.depth + 1
   local key, score = queue.line .. place.lines[place.depth][1], place.priority * JOB_PRIORITY_STEP
@@ -33,48 +36,50 @@ local function joinNextLine(queue, jobId, place)
 end
 
 -- The depth that the job needs so as not to overtake anybody: that of its last line in which jobs stand.
-local function depthToTakeTurns(queue, place)
+local function fairDepth(queue, place)
   for depth = #place.lines, place.depth + 1, -1 do
     if redis.call('exists', queue.line .. place.lines[depth][1]) == 1 then return depth end
   end
   return place.depth
 end
 
-local function isInFront(queue, jobId, place)
+local function isWithinWidth(queue, jobId, place)
   local line = place.lines[place.depth]
   return not line or (redis.call('zrank', queue.line .. line[1], jobId) or 0) < line[2]
 end
 
--- Moves the job on to `depth` for as long as it is in front, and stores its place. Returns whether it is due.
-local function advance(queue, jobId, place, depth, isFront)
-  while isFront and place.depth < depth do
+-- Moves the job on to `depth` for as long as it is within the width of its line, and stores its place. Returns
+-- whether it is due.
+local function advance(queue, jobId, place, depth, isDue)
+  while isDue and place.depth < depth do
     joinNextLine(queue, jobId, place)
-    isFront = isInFront(queue, jobId, place)
+    isDue = isWithinWidth(queue, jobId, place)
   end
   redis.call('hset', queue.places, jobId, cjson.encode(place))
-  return isFront
+  return isDue
 end
 
--- Advances the first `width` jobs of a line, and calls those that become due.
-local function callFront(queue, name, width)
+-- Advances the first `width` jobs of a line, and collects those that become due.
+local function advanceLine(queue, name, width)
   for _, jobId in ipairs(redis.call('zrange', queue.line .. name, 0, width - 1)) do
-    local place = not redis.call('zscore', queue.calls, jobId) and readPlace(queue.places, jobId)
+    local place = not redis.call('zscore', queue.deadlines, jobId) and readPlace(queue.places, jobId)
     local standsHere = place and place.lines[place.depth][1] == name
-    if standsHere and advance(queue, jobId, place, depthToTakeTurns(queue, place), true) then
-      redis.call('zadd', queue.calls, queue.deadline, jobId)
-      redis.call('zadd', queue.turns, queue.now, jobId)
-      queue.called[#queue.called + 1] = jobId
+    if standsHere and advance(queue, jobId, place, fairDepth(queue, place), true) then
+      redis.call('zadd', queue.deadlines, queue.deadline, jobId)
+      redis.call('zadd', queue.promoted, queue.now, jobId)
+      local delay = redis.call('hget', queueKey(queue.prefix, jobId), 'delay')
+      queue.toPromote[#queue.toPromote + 1] = { jobId, delay or '' }
     end
   end
 end
 
--- Takes the job out of its lines beyond `depth`, and calls its successors. The deepest line goes first, so
--- that those who have waited there come before those who join it now.
+-- Takes the job out of its lines beyond `depth`, and advances them. The deepest line goes first, so that those
+-- who have waited there come before those who join it now.
 local function leaveLines(queue, jobId, place, depth, width)
   while place.depth > depth do
     local line = place.lines[place.depth]
     place.depth = place.depth - 1
     redis.call('zrem', queue.line .. line[1], jobId)
-    callFront(queue, line[1], width or line[2])
+    advanceLine(queue, line[1], width or line[2])
   end
 end

@@ -1,6 +1,6 @@
 /**
- * The lock, semaphore or `all()` of one job, as a list of parts. It names the job's lines, and hands the
- * leases from the process that has waited for them to the one that gets the job, as a *pass*.
+ * The permits that one job needs: its lock, semaphore or `all()`, as a list of parts. They name the job's
+ * lines. The process that has waited for them hands them to the worker that fetches the job, as a *pass*.
  */
 import { hash } from 'node:crypto';
 import type { Context } from '../../acquire/context.ts';
@@ -34,7 +34,7 @@ const WAIT: AcquireOptions = {
   cooldownMs: 0,
 };
 
-export class Limit {
+export class JobPermits {
   /** The line of the whole lock, and then that of each part in `order` if there are several. */
   readonly lines: readonly [Line, ...Line[]];
   private readonly lock: Lock | Semaphore | LockSet;
