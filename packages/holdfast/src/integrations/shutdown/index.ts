@@ -43,9 +43,12 @@ let shutdown: ProcessShutdown | undefined;
  * and then get a `ClosedError`. Those with `waitMs: Infinity` from before the shutdown get it at once.
  *
  * After `graceMs`, it writes what is unfinished to stderr and exits with code 1, and the remaining locks
- * expire. If a hook throws, the error is logged, the shutdown continues, and the exit code is 1. Repeated
- * signals are ignored, except that a SIGINT after the first second exits with code 130. If another signal
- * handler ends the process first, one line on stderr names the work that is cut off.
+ * expire. The running jobs of `holdfast/bullmq` first return to their queue, which takes at most 500 ms more,
+ * unless their worker has `maxStalledCount: 0`.
+ *
+ * If a hook throws, the error is logged, the shutdown continues, and the exit code is 1. Repeated signals are
+ * ignored, except that a SIGINT after the first second exits with code 130. If another signal handler ends
+ * the process first, one line on stderr names the work that is cut off.
  *
  * Returns a signal that aborts with a `ClosedError` when the shutdown begins.
  * @throws TypeError or RangeError for an unsupported server or a bad option

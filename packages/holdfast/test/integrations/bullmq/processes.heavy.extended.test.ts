@@ -77,6 +77,47 @@ describe.concurrent('a worker process', () => {
     expect(await app.queue.getJobCountByTypes('waiting', 'delayed')).toBe(1);
   });
 
+  /** Starts a worker, and ends it with SIGTERM once it has started a job that outlasts `graceMs`. */
+  async function cutOff(app: App, options: object): Promise<void> {
+    await using worker = await startProcess(app, { ...options, graceMs: 100 });
+    await worker.waitFor<Report>(({ what }) => what === 'start');
+    process.kill(worker.pid, 'SIGTERM');
+    expect((await worker.exited).code).toBe(1);
+    // The handler would report its end if its signal had aborted.
+    for await (const { what } of worker.messages as AsyncIterable<Report>) expect(what).not.toBe('end');
+  }
+
+  test('returns a job that outlasts graceMs to its queue, each time without a stall or an attempt', async () => {
+    await using app = await startApp();
+    await app.add(1, { name: 'acme', limit: 3, ms: 600_000 });
+    for (const held of [1, 2, 3]) {
+      await cutOff(app, { ttlMs: 600_000 });
+      expect(await app.outside.semaphore('acme').inspect()).toMatchObject({ held });
+    }
+    await app.delayed(1);
+    expect(await app.queue.getJob('1')).toMatchObject({ attemptsMade: 0, stalledCounter: 0 });
+  });
+
+  test('leaves such a job to fail with maxStalledCount: 0', async () => {
+    await using app = await startApp();
+    await app.add(1, { name: 'acme', limit: 3, ms: 600_000 });
+    await cutOff(app, { ...QUICK, maxStalledCount: 0 });
+    await app.startWorker({ stalledInterval: 500, maxStalledCount: 0 });
+    await app.until('the failure', () => app.failures.length > 0);
+    expect([app.failures, app.runs]).toEqual([['job stalled more than allowable limit'], []]);
+  });
+
+  test("exits after graceMs even if the queue's Redis does not answer", async () => {
+    await using app = await startApp();
+    await app.add(1, { name: 'acme', limit: 1, ms: 600_000 });
+    await using worker = await startProcess(app, { graceMs: 100 });
+    await worker.waitFor<Report>(({ what }) => what === 'start');
+    await app.server.command('CLIENT', 'PAUSE', 600_000, 'WRITE');
+    process.kill(worker.pid, 'SIGTERM');
+    expect((await worker.exited).code).toBe(1);
+    await app.server.command('CLIENT', 'UNPAUSE');
+  });
+
   test('exits after closing its worker, its queue and its client, while a job waits', async () => {
     await using app = await startApp();
     await app.outside.semaphore('acme', { limit: 1 }).acquire();

@@ -7,7 +7,7 @@ import { locked } from 'holdfast/bullmq';
 import { shutDownGracefully } from 'holdfast/shutdown';
 import { Redis } from 'ioredis';
 
-const { port, lockPort = port, ttlMs, closesByHand, ...options } = JSON.parse(process.argv[2]);
+const { port, lockPort = port, ttlMs, closesByHand, graceMs, ...options } = JSON.parse(process.argv[2]);
 const connection = { host: '127.0.0.1', port };
 const redis = new Redis(lockPort, '127.0.0.1').on('error', () => {});
 const holdfast = new Holdfast(redis, { prefix: 'lock', ttlMs }).on('warning', () => {});
@@ -51,7 +51,7 @@ if (closesByHand)
 else
   shutDownGracefully(holdfast, {
     // A shutdown that waits for a parked job would outlast the test.
-    graceMs: 600_000,
+    graceMs: graceMs ?? 600_000,
     beforeDrain: () => worker.close(),
     afterDrain: () => Promise.all([queue.close(), redis.quit()]),
   });
