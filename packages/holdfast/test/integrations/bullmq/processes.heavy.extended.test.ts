@@ -5,22 +5,13 @@ import { describe, expect, test } from 'vitest';
 import { startServer, startWorker, type Worker } from '../../../../testkit/src/index.ts';
 import { NIGHTLY } from '../../suites/tiers.ts';
 import { App, startApp } from './app.ts';
+import { PROGRAM, QUICK } from './fleet.ts';
 
 interface Report {
   what: string;
   at: number;
   jobs?: number;
 }
-
-const PROGRAM = new URL('../programs/bullmq-worker.mjs', import.meta.url);
-/** Dead workers are noticed soon, and a busy machine's false alarms fail no job. */
-const QUICK = {
-  ttlMs: 3_000,
-  lockDuration: 4_000,
-  stalledInterval: 1_000,
-  maxStalledCount: 9,
-  runRetryDelay: 500,
-};
 
 async function startProcess(app: App, options = {}): Promise<Worker> {
   const args = [JSON.stringify({ port: app.server.port, ...options })];

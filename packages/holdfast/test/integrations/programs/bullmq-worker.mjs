@@ -1,13 +1,23 @@
 // A BullMQ worker that reports the start and the end of each job. Needs `--expose-gc`.
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { Queue, Worker } from 'bullmq';
-import { Holdfast } from 'holdfast';
-import { locked } from 'holdfast/bullmq';
 import { shutDownGracefully } from 'holdfast/shutdown';
 import { Redis } from 'ioredis';
 
-const { port, lockPort = port, ttlMs, closesByHand, graceMs, ...options } = JSON.parse(process.argv[2]);
+const {
+  port,
+  lockPort = port,
+  ttlMs,
+  closesByHand,
+  graceMs,
+  release,
+  ...options
+} = JSON.parse(process.argv[2]);
+// `release` is the module of an earlier version.
+const { Holdfast, integration } = await import(release ? pathToFileURL(release).href : 'holdfast');
+const { locked } = integration ?? (await import('holdfast/bullmq'));
 const connection = { host: '127.0.0.1', port };
 const redis = new Redis(lockPort, '127.0.0.1').on('error', () => {});
 const holdfast = new Holdfast(redis, { prefix: 'lock', ttlMs }).on('warning', () => {});
@@ -20,11 +30,12 @@ async function lockOf({ data }) {
     report('fetched');
     await once(process, 'SIGTERM');
   }
-  return holdfast.semaphore(data.name, { limit: data.limit });
+  const own = holdfast.semaphore(data.name, { limit: data.limit });
+  return data.total ? holdfast.all([own, holdfast.semaphore('total', { limit: data.total })]) : own;
 }
 
 async function handler({ id, data }, { signal }) {
-  report('start', { id });
+  report('start', { id, data });
   try {
     await sleep(data.ms ?? 1, undefined, { signal });
   } finally {
@@ -41,7 +52,7 @@ const worker = new Worker('work', locked(queue, lockOf, handler), {
 worker.on('error', () => {});
 await worker.waitUntilReady();
 
-if (closesByHand)
+if (closesByHand || release)
   process.once('SIGTERM', async () => {
     await worker.close();
     await queue.close();
