@@ -38,6 +38,8 @@ export function groupOf(name: string): string {
 
 /** The content of the parking records that a tool has read. Its methods take names as the tool shows them. */
 export class ParkedJobs {
+  /** The client ids of the processes that have written the records. Some may have exited. */
+  readonly workers: string[] = [];
   /** The queues of each name, by what the processes put in front of their names beyond the tool's prefix. */
   private readonly byPrefix = new Map<string, Map<string, Set<string>>>();
 
@@ -46,6 +48,7 @@ export class ParkedJobs {
     for (const [key, text] of records) {
       const more = key.slice(prefix.length, key.lastIndexOf(processKey('', '')));
       const queuesByName = this.byPrefix.getOrInsert(more, new Map());
+      this.workers.push(key.split(':').at(-2) ?? '');
       for (const [queue, name] of pairsIn(text)) queuesByName.getOrInsert(name, new Set()).add(queue);
     }
   }

@@ -10,6 +10,6 @@ export function parkedTexts(queues: readonly string[], about: 'name' | 'list'): 
   const subject = `Jobs of the BullMQ ${queues.length === 1 ? 'queue' : 'queues'} ${names.join(', ')}${more}`;
   return [
     `${subject} may be parked${about === 'name' ? ' for this name' : ', also for idle names'}.`,
-    'At most the first few count as waiting. getBacklogs() lists them all.',
+    'At most the first few count as waiting. getBacklogs() counts them all.',
   ];
 }

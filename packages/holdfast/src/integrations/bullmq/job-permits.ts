@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import type { Context } from '../../acquire/context.ts';
-import { NotAdoptedError } from '../../errors.ts';
+import { AcquireTimeoutError, NotAdoptedError } from '../../errors.ts';
 import { detachedText } from '../../lease/detached.ts';
 import { Lease } from '../../lease/lease.ts';
 import { LeaseSet } from '../../lease/lease-set.ts';
@@ -18,6 +18,7 @@ import { narrowestFirst, type Part, partOf } from '../../primitives/lock-set-par
 import { Semaphore } from '../../primitives/semaphore.ts';
 import { argumentError } from '../../util/argument-errors.ts';
 import type { Line } from './lines.ts';
+import { ParkingRecorder } from './parking-recorder.ts';
 
 /** How long the leases of a pass wait for a free worker. */
 export const PASS_MS = 5_000;
@@ -26,7 +27,6 @@ const LATE_WAIT_MS = 10_000;
 const MAX_WIDTH = 32;
 /** No work runs under the leases of a wait, so their time limits begin only with the adoption. */
 const WAIT: AcquireOptions = {
-  waitMs: Infinity,
   maxOutageMs: Infinity,
   maxWaiters: Infinity,
   maxHoldMs: MAX_WAIT_MS,
@@ -37,6 +37,8 @@ const WAIT: AcquireOptions = {
 export class JobPermits {
   /** The line of the whole lock, and then that of each part in `order` if there are several. */
   readonly lines: readonly [Line, ...Line[]];
+  /** The names of the parts in `order`. */
+  readonly names: readonly string[];
   private readonly lock: Lock | Semaphore | LockSet;
   private readonly context: Context;
   private readonly options: LeaseOptions;
@@ -57,6 +59,7 @@ export class JobPermits {
     this.options = options;
     this.parts = parts;
     this.order = parts.toSorted(narrowestFirst);
+    this.names = this.order.map(({ name }) => name);
     // A part has a line for each limit, which decides the order. So no two jobs can wait for each other.
     const ofParts = parts.length > 1 ? this.order.map((part) => lineOf([part], part.limit())) : [];
     this.lines = [lineOf(parts), ...ofParts];
@@ -67,17 +70,21 @@ export class JobPermits {
     return this.context.session.closing;
   }
 
+  /** Tells the tools that jobs of this queue wait for the parts, although they are not among the waiters. */
+  recordParking(queueName: string): void {
+    ParkingRecorder.of(this.context.session).add(queueName, this.names);
+  }
+
+  /** Reports all of a job's time in the lines as one wait. The requests that are made for it report none. */
+  reportWait(name: string, waitedMs: number): void {
+    this.context.session.events.emit('waited', () => ({ name, waitedMs, outcome: 'acquired' }));
+  }
+
   /** Adopts the pass. Without one, or if the job's lock has changed, it tries once. */
   async take(pass: string): Promise<Lease | LeaseSet | undefined> {
     if (!pass.startsWith(this.lines[0][0])) return await this.lock.tryAcquire();
-    const leases = await this.adopt(pass);
-    if (leases !== undefined) return this.lock instanceof LockSet ? new LeaseSet(leases) : leases[0];
-    // The pass has expired before a slot was free. Parked again, the job could miss every further one too.
-    const { closing } = this;
-    return await this.lock.tryAcquire({ waitMs: LATE_WAIT_MS, signal: closing }).catch((error) => {
-      if (closing.aborted) return undefined;
-      throw error;
-    });
+    const leases = (await this.adopt(pass)) ?? (await this.waitLate());
+    return leases && (this.lock instanceof LockSet ? new LeaseSet(leases) : leases[0]);
   }
 
   /**
@@ -89,7 +96,7 @@ export class JobPermits {
     signal: AbortSignal,
     beforeWait: (index: number, overtaken: number[]) => Promise<void>,
   ): Promise<LeaseSet> {
-    const { context, order } = this;
+    const { order } = this;
     const inLine = (part: Part): Part => {
       const acquire: Part['acquire'] = async (options, hooks) => {
         const lease = await part.acquireIfFree(options);
@@ -101,19 +108,7 @@ export class JobPermits {
       };
       return { ...part, acquire };
     };
-    const call = {
-      context,
-      parts: order.length > 1 ? this.parts.map(inLine) : this.parts,
-      options: { ...this.options, ...WAIT, signal },
-      startedAt: context.session.clock.now(),
-      waitMs: Infinity,
-      roundTripMs: 0,
-      hadReply: false,
-      ownLeases: true,
-      runsFunction: false,
-      isWaitingTry: false,
-    };
-    return gather(call, undefined);
+    return this.gather(order.length > 1 ? this.parts.map(inLine) : this.parts, { ...WAIT, signal }, Infinity);
   }
 
   /**
@@ -124,6 +119,8 @@ export class JobPermits {
     const texts = leases.map((lease) => {
       const hold = Lease.holdOf(lease);
       const { kind, name, key } = hold.target;
+      // No work has begun under it, so it is not measured as a hold.
+      hold.postpone();
       hold.detach(PASS_MS);
       const terms = { ...lease.toJSON(), ttlMs: PASS_MS, cooldownMs: undefined };
       return detachedText({ ...terms, kind, name, key, lease: hold.value });
@@ -134,6 +131,34 @@ export class JobPermits {
   /** Frees the permits of a pass, unless a job has adopted them. */
   async withdraw(pass: string): Promise<void> {
     await releaseUnused((await this.adopt(pass)) ?? []);
+  }
+
+  private gather(parts: readonly Part[], options: AcquireOptions, waitMs: number): Promise<LeaseSet> {
+    const { context } = this;
+    const call = {
+      context,
+      parts,
+      options: { ...this.options, ...options, waitMs },
+      startedAt: context.session.clock.now(),
+      waitMs,
+      roundTripMs: 0,
+      hadReply: false,
+      ownLeases: true,
+      runsFunction: false,
+      isWaitingTry: waitMs < Infinity,
+      reportsWait: true,
+    };
+    return gather(call, undefined);
+  }
+
+  /** Waits in the worker's slot. Parked again, a job that has missed its pass could miss every further one too. */
+  private async waitLate(): Promise<readonly Lease[] | undefined> {
+    const { closing } = this;
+    try {
+      return (await this.gather(this.parts, { signal: closing }, LATE_WAIT_MS)).leases;
+    } catch (error) {
+      if (!(closing.aborted || error instanceof AcquireTimeoutError)) throw error;
+    }
   }
 
   /** Resolves with all leases of the pass, or with `undefined` if one of them has ended. */
@@ -163,8 +188,8 @@ function lineOf(parts: readonly Part[], limit?: number): Line {
   return [hash('sha1', identity, 'base64url'), Math.max(1, Math.floor(width))];
 }
 
-/** A provisional lease is free at once, even if it has a `minHoldMs`. */
-async function releaseUnused(leases: readonly Lease[]): Promise<void> {
+/** A provisional lease is free at once, even if it has a `minHoldMs`, and is not measured as a hold. */
+export async function releaseUnused(leases: readonly Lease[]): Promise<void> {
   for (const lease of leases) Lease.holdOf(lease).postpone();
   await Promise.all(leases.map((lease) => lease[Symbol.asyncDispose]()));
 }

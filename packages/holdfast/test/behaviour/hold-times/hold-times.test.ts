@@ -152,3 +152,30 @@ test('warns once if leases without renewal are released just before they expire'
   expect(warned).toEqual([expect.stringMatching(/^HOLDFAST_CLOSE_TO_TTL "job:\*".*ttlMs of 1000.*950 ms/)]);
   await holdfast.close();
 });
+
+test('a part that all() gives back unused is no hold, and its release says so', async () => {
+  await using holdfast = Holdfast.inMemory();
+  const unused: unknown[] = [];
+  holdfast.on('released', (event) => event.name === 'tenant' && unused.push(event.unused));
+  const total = holdfast.semaphore('total', { limit: 2 });
+  const both = holdfast.all([holdfast.semaphore('tenant', { limit: 1 }), total]);
+  await total.use(() => total.use(() => both.tryUse(() => {})));
+  await both.use(() => {});
+  await (await both.acquire()).release();
+  expect(unused).toEqual([true, undefined, undefined]);
+  expect(holdfast.advice().find(({ template }) => template === 'tenant')?.holds).toBe(2);
+});
+
+test('the first hold of each part of a slow job is published at once, and further ones are not', async () => {
+  await using instance = await open(server.port, { ttlMs: 600_000 });
+  const published = async () => {
+    const keys = (await allKeys(server)).filter((key) => key.endsWith(':holds'));
+    const advice = adviceFrom(await Promise.all(keys.map((key) => server.command('GET', key))));
+    return advice.map(({ template, holds }) => `${template} ${holds}`).sort();
+  };
+  const parts = ['tenant:7', 'total'].map((name) => instance.holdfast.semaphore(name, { limit: 2 }));
+  const jobs = [await instance.holdfast.all(parts).acquire(), await instance.holdfast.all(parts).acquire()];
+  ageBy(30_000);
+  for (const job of jobs) await job.release();
+  await expect.poll(published, { timeout: 20_000 }).toEqual(['tenant:* 1', 'total 1']);
+});

@@ -7,6 +7,7 @@ import { createClient } from 'redis';
 import { describe, expect, test } from 'vitest';
 import { startCluster, startServers } from '../../../../testkit/src/index.ts';
 import { Holdfast } from '../../../src/index.ts';
+import { getBacklogs, getJobPosition } from '../../../src/integrations/bullmq/index.ts';
 import { NIGHTLY } from '../../suites/tiers.ts';
 import { PATIENT } from '../../suites/timeouts.ts';
 import { type App, startApp } from './app.ts';
@@ -17,6 +18,15 @@ async function runBacklog(app: App, holdfast: Holdfast, options: Partial<QueueOp
   for (const name of ['a', 'b', 'c']) await app.add(6, { name, limit: 2, total: 3, until: 'go' }, {}, queue);
   await app.until('15 parked jobs', async () => (await queue.getDelayedCount()) === 15);
   await app.until('three running jobs', () => app.runs.length === 3);
+  await app.until('three backlogs, each with a first job', async () => {
+    const backlogs = await getBacklogs(queue);
+    const positions = await Promise.all(
+      (await queue.getDelayed()).map(({ id = '' }) => getJobPosition(queue, id)),
+    );
+    expect(backlogs.map(({ names }) => names.join()).sort()).toEqual(['a,total', 'b,total', 'c,total']);
+    expect(backlogs.reduce((sum, { count }) => sum + count, 0)).toBe(15);
+    return positions.filter((position) => position === 1).length === 3;
+  });
   app.open('go');
   await app.completed(18, queue);
   await stop();

@@ -2,9 +2,10 @@
 --
 -- A job's place is stored as JSON:
 --   { "lines": [["Yt3…", 2], ["k9Q…", 2], ["Zr7…", 10]], "priority": 0, "restarts": 0,
---     "depth": 1, "reached": 3 }
+--     "depth": 1, "reached": 3, "names": ["tenant:7", "total"], "since": 1799528400000 }
 -- `lines` has the name and the width of each line that the job may need. The job stands in the first `depth`
--- of them, and has once been in the first `reached`.
+-- of them, and has once been in the first `reached`. `names` are those of its parts, in the order of their lines,
+-- and `since` is when its wait began (ms). A place that 4.0 has written lacks these two, which are only reported.
 --! bullmq/queue-keys
 
 -- Returns what the other functions need. `toPromote` collects the jobs that have become due, each as {its id,
