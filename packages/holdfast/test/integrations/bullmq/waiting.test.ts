@@ -209,7 +209,7 @@ test('a job that need not wait costs one short script more than use()', async ()
   await app.completed(51);
   // The sweeps are the scripts without a place.
   const commands = sent.mock.calls.map(([{ args }]) => args).filter((args) => args.length > 4);
-  expect(commands.map((args) => args.at(-1))).toEqual(Array(50).fill('look'));
+  expect(commands.map((args) => args.at(-2))).toEqual(Array(50).fill('look'));
   expect(sent.mock.calls.filter(([{ name }]) => !name.startsWith('eval'))).toEqual([]);
   expect(await app.server.command('KEYS', 'bull:work:holdfast:*')).toEqual([]);
 });
