@@ -25,11 +25,27 @@ export async function runExport({ tenant }: ExportData, signal: AbortSignal) {
   await redis.rpush('started', tenant);
   while (!(await redis.exists('go'))) await sleep(20, undefined, { signal });
 }`,
+  'sandboxed.ts': `
+import type { SandboxedJob } from 'bullmq';
+import { type ExportData, runExport } from './app.ts';
+export default (job: SandboxedJob<ExportData>, _: string, signal: AbortSignal) => runExport(job.data, signal);`,
+  'run-sandbox.ts': `
+import { worker } from './sandbox.ts';
+process.on('message', (id: string) => worker.cancelJob(id));`,
+  'refused.ts': `
+import { Queue } from 'bullmq';
+import { connection } from './app.ts';
+import { processorOf } from './plans.ts';
+export default processorOf(new Queue('export', { connection }));`,
+  'run-refused.ts': `
+import { Worker } from 'bullmq';
+import { connection } from './app.ts';
+new Worker('export', new URL('./refused.js', import.meta.url), { connection, useWorkerThreads: true });`,
   'run.ts': `
 import { Queue, Worker } from 'bullmq';
 import { connection } from './app.ts';
 const { processorOf } = await import(process.argv[2]!);
-new Worker('export', processorOf(new Queue('export', { connection })), { connection, concurrency: 100 });`,
+new Worker('export', processorOf(new Queue('export', { connection }), 1_000), { connection, concurrency: 100 });`,
   'run-unpark.ts': `
 import { Queue } from 'bullmq';
 import { connection } from './app.ts';
@@ -141,6 +157,48 @@ test("NestJS passes a job's cancellation on", async () => {
   await app.reach({ active: 1 });
   app.worker.send('1');
   await app.reach({ failed: 1 });
+});
+
+test("the first worker starts a new tenant's job before the backlogs of many others have run", async () => {
+  await using app = await start('worker.js');
+  await app.add([...Array.from({ length: 150 }, (_, i) => `busy${Math.floor(i / 10)}`), 'new']);
+  await app.reach({ active: 8, delayed: 143 });
+  await app.server.command('SET', 'go', 1);
+  await app.reach({ completed: 151 });
+  expect((await app.started()).indexOf('new')).toBeLessThan(75);
+});
+
+test('a sandbox runs under the limit, and gets the signal', async () => {
+  await using app = await start('run-sandbox.js');
+  await app.add(['a', 'a', 'a', 'a']);
+  await app.reach({ active: 2, delayed: 2 });
+  const [running] = await app.queue.getActive();
+  app.worker.send(String(running?.id));
+  await app.reach({ failed: 1, active: 2, delayed: 1 });
+  await app.server.command('SET', 'go', 1);
+  await app.reach({ completed: 3 });
+});
+
+test('locked inside a sandbox fails its job, and names the section with the right form', async () => {
+  await using app = await start('run-refused.js');
+  await app.add(['a']);
+  await app.reach({ failed: 1 });
+  const [, section] =
+    /"(.+)" in docs\/stack\/bullmq\.md/.exec(String((await app.queue.getJob('1'))?.failedReason)) ?? [];
+  expect(PAGES[0]).toContain(`\n## ${section}\n`);
+  expect(await app.started()).toEqual([]);
+});
+
+test("a handler skips a scheduler's late iterations, and runs the later ones", async () => {
+  await using app = await start('run.js', './scheduled.js');
+  await app.add(['a']);
+  await app.reach({ active: 1 });
+  await app.queue.upsertJobScheduler('sync', { every: 1_000, limit: 8 }, { data: { tenant: 'a' } });
+  await eventually(async () => (await app.queue.getDelayedCount()) >= 6, { withinMs: 45_000 });
+  await app.server.command('SET', 'go', 1);
+  await eventually(async () => (await app.queue.getCompletedCount()) === 9, { withinMs: 45_000 });
+  // The first job and the last iterations have run, and at least three iterations were over two seconds old.
+  expect((await app.started()).length).toBeOneOf([2, 3, 4, 5, 6]);
 });
 
 test('each plan has its limit, within a total of six', async () => {
