@@ -1,5 +1,6 @@
 import type { Part } from '../part.ts';
 import { bullmqBacklog } from './bullmq/backlog.ts';
+import { bullmqLongQueue } from './bullmq/long-queue.ts';
 import { bullmqWaiting } from './bullmq/waiting.ts';
 import { busySemaphore } from './busy-semaphore/busy-semaphore.ts';
 import { features } from './features/features.ts';
@@ -39,6 +40,7 @@ export const parts: readonly Part[] = [
   quorum,
   threeNodes,
   bullmqBacklog,
+  bullmqLongQueue,
   bullmqWaiting,
 ];
 

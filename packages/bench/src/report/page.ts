@@ -14,7 +14,7 @@ const tablesOf = (results: readonly Result[]): Table[] =>
   results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables));
 
 /** The blocks of these parts name their own setup. */
-const STANDALONE = ['frozen-node', 'features', 'bullmq', 'bullmq-waiting'];
+const STANDALONE = ['frozen-node', 'features', 'bullmq', 'bullmq-long', 'bullmq-waiting'];
 const has = ({ parts }: Result, ...ids: string[]): boolean => parts.some(({ id }) => ids.includes(id));
 
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
@@ -25,6 +25,7 @@ const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> =
   features: (results) => features(results.filter((result) => has(result, 'features'))),
   quorum,
   bullmq: (results) => singleRun(results.filter((result) => has(result, 'bullmq'))),
+  'bullmq-long': (results) => singleRun(results.filter((result) => has(result, 'bullmq-long'))),
   'bullmq-waiting': (results) => singleRun(results.filter((result) => has(result, 'bullmq-waiting'))),
   machine: (results) => machine(results.filter((result) => !has(result, ...STANDALONE))),
 };

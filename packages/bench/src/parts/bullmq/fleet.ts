@@ -1,6 +1,6 @@
 /** A server with BullMQ queues, and three worker processes. */
 import { type RedisProcess, startServer } from '@holdfast/testkit';
-import { Queue } from 'bullmq';
+import { type JobsOptions, Queue } from 'bullmq';
 import { nowMs } from '../../clock.ts';
 import { Pool } from '../../pool.ts';
 import type { Assignment, Data, Report } from './bullmq-worker.ts';
@@ -39,9 +39,13 @@ export async function startFleet(names: readonly string[], isLocked: boolean): P
   };
 }
 
-export async function addJobs(queue: Queue<Data>, jobs: readonly Omit<Data, 'addedAt'>[]): Promise<void> {
+export async function addJobs(
+  queue: Queue<Data>,
+  jobs: readonly Omit<Data, 'addedAt'>[],
+  opts: JobsOptions = {},
+): Promise<void> {
   for (let first = 0; first < jobs.length; first += JOBS_PER_BULK) {
     const bulk = jobs.slice(first, first + JOBS_PER_BULK);
-    await queue.addBulk(bulk.map((data) => ({ name: 'job', data: { ...data, addedAt: nowMs() } })));
+    await queue.addBulk(bulk.map((data) => ({ name: 'job', data: { ...data, addedAt: nowMs() }, opts })));
   }
 }
