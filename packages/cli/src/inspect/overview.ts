@@ -61,6 +61,7 @@ export async function scanServers(
     cut: scans.find(({ cut }) => cut !== undefined)?.cut,
     denied: scans.reduce((sum, { denied }) => sum + denied, 0),
     prefixes: [...new Set(scans.flatMap(({ prefixes = [] }) => prefixes))].sort(),
+    parkingRecords: scans.flatMap(({ parkingRecords = [] }) => parkingRecords),
     unreachable: unreachable.length > 0 ? unreachable : undefined,
   };
 }
@@ -84,7 +85,9 @@ export function deniedText(denied: number): string {
 export async function overview(session: AdminSession, pattern: string, bounds: Bounds): Promise<Overview> {
   const deadline = performance.now() + bounds.withinMs;
   const seen = await inspectAll(session, await findAll(session, pattern, bounds), deadline);
-  return listWithParkedIn(seen, await readParkedJobs(session, seen.entries), pattern);
+  // A narrower pattern has not matched the parking records. They get a scan too, unless the first was cut short.
+  const scanned = pattern === '*' || seen.cut !== undefined ? seen : undefined;
+  return listWithParkedIn(seen, await readParkedJobs(session, seen.entries, scanned), pattern);
 }
 
 /** The entries are sorted by `urgency`, and then by name. `--json` prints them in this order. */

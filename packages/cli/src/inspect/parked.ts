@@ -5,7 +5,7 @@ import { printable } from '../format/printable.ts';
 import { escapeGlob, namespacesOf, ParkedJobs, parkedTexts, parkingRecordKey } from '../internal.ts';
 import type { Entry } from './entry.ts';
 import { readText } from './hold-times.ts';
-import { scanKeys } from './scan.ts';
+import { type Scan, scanKeys } from './scan.ts';
 
 /** Follows the number of waiters in a row. */
 export const PARKED_MARK = 'PARKED?';
@@ -14,25 +14,41 @@ export const PARKED_MARK = 'PARKED?';
 const BOUNDS = { maxKeys: 1_000, withinMs: 1_000 };
 const MAX_PROCESSES = 100;
 
-/** @param entries their holders and waiters are asked if the scan is impossible or incomplete */
-export async function readParkedJobs(session: AdminSession, entries: readonly Entry[]): Promise<ParkedJobs> {
-  const { connections, prefix, proxied } = session;
-  const keys = new Set<string>();
-  const options = { pattern: parkingRecordKey('*', `${escapeGlob(prefix)}*`), ...BOUNDS };
-  const scans = await Promise.allSettled(
-    (proxied ? [] : servers(connections)).map(({ redis }) =>
-      scanKeys(redis, options, async (found) => {
-        for (const key of found) keys.add(key);
-      }),
-    ),
-  );
-  if (proxied || scans.some((scan) => scan.status === 'rejected' || scan.value.cut !== undefined))
-    for (const key of likelyKeys(entries, prefix)) keys.add(key);
+type Records = Pick<Scan, 'parkingRecords' | 'cut'>;
+
+/**
+ * @param entries the records of their holders and waiters are read too if the scan is incomplete
+ * @param scanned what an earlier scan has found, which spares another
+ */
+export async function readParkedJobs(
+  session: AdminSession,
+  entries: readonly Entry[],
+  scanned?: Records,
+): Promise<ParkedJobs> {
+  const { prefix } = session;
+  const { parkingRecords = [], cut } = scanned ?? (await scanRecords(session));
+  const keys = new Set([
+    ...parkingRecords.slice(0, BOUNDS.maxKeys),
+    ...(cut ? likelyKeys(entries, prefix) : []),
+  ]);
   const reads = [...keys].map(async (key) => {
     const texts = await onEachServer(session, (client) => readText(client, key), key);
     return [key, texts.find((text) => text !== undefined)] as const;
   });
   return new ParkedJobs(new Map(await Promise.all(reads)), prefix);
+}
+
+/** A scan that is impossible counts as cut short. */
+async function scanRecords({ connections, prefix, proxied }: AdminSession): Promise<Records> {
+  const parkingRecords: string[] = [];
+  const options = { pattern: parkingRecordKey('*', `${escapeGlob(prefix)}*`), ...BOUNDS };
+  const scans = await Promise.allSettled(
+    (proxied ? [] : servers(connections)).map(({ redis }) =>
+      scanKeys(redis, options, async (keys) => void parkingRecords.push(...keys)),
+    ),
+  );
+  const isCut = proxied || scans.some((scan) => scan.status === 'rejected' || scan.value.cut !== undefined);
+  return { parkingRecords, cut: isCut ? 'keys' : undefined };
 }
 
 function likelyKeys(entries: readonly Entry[], prefix: string): string[] {

@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis';
 import {
   isHelperKey,
   isKeyDenied,
+  isParkingRecordKey,
   type Kind,
   keyPattern,
   nameOfKey,
@@ -44,6 +45,8 @@ export interface Scan {
   readonly denied: number;
   /** The prefixes of the helper keys that it came across. */
   readonly prefixes?: readonly string[];
+  /** The keys of the parking records that it came across. */
+  readonly parkingRecords?: readonly string[];
   /** The primaries of a Cluster that could not be read; `undefined` if there are none. */
   readonly unreachable?: readonly string[] | undefined;
 }
@@ -123,6 +126,7 @@ export class LockFinder {
   private readonly queued: Set<string>;
   private readonly inFlight: Promise<void>[] = [];
   private readonly prefixes = new Set<string>();
+  private readonly parkingRecords: string[] = [];
   private denied = 0;
 
   /** @param queued main keys that are already known to have a queue */
@@ -144,10 +148,10 @@ export class LockFinder {
     }
   }
 
-  async result(): Promise<Pick<Scan, 'found' | 'denied' | 'prefixes'>> {
+  async result(): Promise<Pick<Scan, 'found' | 'denied' | 'prefixes' | 'parkingRecords'>> {
     await Promise.all(this.inFlight);
     const found = [...this.found.values()].map((one) => ({ ...one, queued: this.queued.has(one.key) }));
-    return { found, denied: this.denied, prefixes: [...this.prefixes] };
+    return { found, denied: this.denied, prefixes: [...this.prefixes], parkingRecords: this.parkingRecords };
   }
 
   private async classify(keys: readonly string[]): Promise<void> {
@@ -155,6 +159,7 @@ export class LockFinder {
     for (const helper of keys.map((key) => parseHelperKey(key)))
       if (helper?.isQueue) this.queued.add(helper.mainKey);
     for (const seen of keys.map(prefixOfHelperKey)) if (seen !== undefined) this.prefixes.add(seen);
+    this.parkingRecords.push(...keys.filter(isParkingRecordKey));
     const mains = [...new Set(keys)].filter((key) => !isHelperKey(key, prefix) && !found.has(key));
     const heads = await pipelined(redis, mains, (key) => ['GETRANGE', key, '0', '3'], DENIED);
     this.denied += heads.filter((head) => head === DENIED).length;

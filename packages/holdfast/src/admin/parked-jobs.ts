@@ -23,6 +23,10 @@ export function parkingRecordKey(clientId: string, prefix: string): string {
   return processKey(parkingRecordId(clientId), prefix);
 }
 
+export function isParkingRecordKey(key: string): boolean {
+  return key.endsWith(parkingRecordId('')) && key.includes(processKey('', ''));
+}
+
 /** @param queues the names or groups of names, by the name of their queue */
 export function parkingRecordOf(queues: ReadonlyMap<string, readonly string[]>): string {
   return JSON.stringify({ format: FORMAT, queues: [...queues] });
