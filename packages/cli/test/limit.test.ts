@@ -155,7 +155,8 @@ test("limit cannot rule out a prefix that the user's ACL rule hides", { tags: ['
 
 test("a limit below the permits in use is shown only if it is an operator's", async () => {
   const { cli, app } = await onServers(1);
-  const [web, batch] = [10, 3].map((limit) => app('lock').semaphore('vendor', { limit }));
+  const web = app('lock').semaphore('vendor', { limit: 10 });
+  const batch = app('lock').semaphore('vendor', { limit: 3 });
   await batch.acquire();
   await web.acquire(6);
   await (await batch.tryAcquire())?.release();

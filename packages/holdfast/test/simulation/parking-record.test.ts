@@ -44,7 +44,8 @@ test('many names are recorded by their groups, and the size of a record is bound
   inVirtualTime(async (open) => {
     const { recorder, read, writes } = workerOf(open);
     for (let i = 0; i < 5_000; i++) recorder.add('export', [`tenant:${i}`]);
-    for (let i = 0; i < 5_000; i++) recorder.add('export', [`${i}`.replace(/\d/g, (n) => 'ghijklmnop'[+n])]);
+    for (let i = 0; i < 5_000; i++)
+      recorder.add('export', [`${i}`.replace(/\d/g, (n) => 'ghijklmnop'.charAt(Number(n)))]);
     const jobs = await read();
     expect(jobs.queuesOf('tenant:4999')).toEqual(['export']);
     expect(jobs.queuesUnder('tenant:499')).toEqual(['export']);

@@ -21,7 +21,11 @@ describe.skipIf(!hasBrowser('the dashboard in an incident'))('in a browser', () 
 
   test('a row names the holder that is in the deadlock, and not the oldest', async () => {
     const scene = await start();
-    const [bystander, first, second] = ['bystander', 'first', 'second'].map((label) => scene.process(label));
+    const [bystander, first, second] = [
+      scene.process('bystander'),
+      scene.process('first'),
+      scene.process('second'),
+    ];
     for (const [i, holdfast] of [bystander, first].entries()) {
       const { holderId, fencingToken } = await holdfast.semaphore('seats', { limit: 2 }).acquire();
       const longAgo = fencingToken - (2 - i) * 60e6;

@@ -62,7 +62,7 @@ test.for([
     await using app = await startApp();
     const lease = await (blocker === 'total'
       ? app.outside.semaphore('total', { limit: 4 }).acquire(4)
-      : lockOf({ data: { name: 'acme', limit: data.limit } }, app.outside).acquire());
+      : lockOf({ data: { name: 'acme', ...data, total: 0 } }, app.outside).acquire());
     const { witness, waits, releases, histogram, advised } = await startWorkers(app, 2);
     await app.park(6, { name: 'acme', ms: 100, ...data });
     await sleep(300);
