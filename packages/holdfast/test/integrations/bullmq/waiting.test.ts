@@ -129,7 +129,7 @@ describe.concurrent('the order', () => {
     await blocker.release();
     await worker.resume();
     await app.completed(153);
-    // Without hurrying, all but its first job would start after the last of the others.
+    // Without expediting, all but its first job would start after the last of the others.
     const lastOther = app.runs.findLastIndex(({ name }) => name === 'other');
     expect(app.runs.slice(0, lastOther).filter(({ name }) => name === 'light').length).toBeGreaterThan(9);
   });
@@ -209,7 +209,7 @@ test('a job that need not wait costs one short script more than use()', async ()
   await app.completed(51);
   // The sweeps are the scripts without a place.
   const commands = sent.mock.calls.map(([{ args }]) => args).filter((args) => args.length > 4);
-  expect(commands.map((args) => args.at(-1))).toEqual(Array(50).fill('look'));
+  expect(commands.map((args) => args.at(-2))).toEqual(Array(50).fill('look'));
   expect(sent.mock.calls.filter(([{ name }]) => !name.startsWith('eval'))).toEqual([]);
   expect(await app.server.command('KEYS', 'bull:work:holdfast:*')).toEqual([]);
 });
@@ -333,7 +333,7 @@ describe.concurrent('idle permits', () => {
   );
 });
 
-test('a lockOf that is slower than the deadline of a call keeps its place', NIGHTLY, async () => {
+test("a lockOf that is slower than a job's deadline keeps its place", NIGHTLY, async () => {
   await using app = await startApp();
   const blocker = await app.outside.lock('acme').acquire();
   await app.startWorker({
