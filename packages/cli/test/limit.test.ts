@@ -1,6 +1,7 @@
 /** An operator's limit reaches the semaphore that was meant, and stays visible. */
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { eventually } from '../../testkit/src/index.ts';
 import { type Entry, placeholderEntry } from '../src/inspect/entry.ts';
 import { screen } from '../src/top/screen.ts';
 import { START } from '../src/top/state.ts';
@@ -35,6 +36,23 @@ describe.each([
     expect(kept.code).toBe(64);
     expect((await cli(...suggestedIn(kept.stderr))).code).toBe(0);
     expect((await cli('ls', '--all')).stdout).not.toMatch(/LIMIT|OPERATOR/);
+  });
+
+  test('limit 0 pauses, and every command says so', { tags }, async () => {
+    const { cli, app } = await start();
+    const vendor = app('lock').semaphore('vendor', { limit: 5, waitMs: 600_000 });
+    const say = async (...args: string[]) => (await cli(...args, '--prefix', 'lock')).stdout;
+    await vendor.use(() => {});
+    const paused = await say('limit', 'vendor', '0');
+    expect(await say('audit')).not.toContain('PAUSED');
+    const call = vendor.use(() => 'ran', 3);
+    await eventually(async () => (await vendor.inspect()).queueLength === 1);
+    for (const text of [await say('ls'), await say('top', '--once')])
+      expect(text).toMatch(/vendor .* PAUSED by OPERATOR [\d.]+ m?s ago/);
+    expect(await say('show', 'vendor')).toMatch(/0 \(paused\), set by an operator [\d.]+ m?s ago/);
+    expect(await say('audit')).toMatch(/PAUSED +lock:vendor +\(for [\d.]+ m?s, (<=)?1 waiting\)/);
+    expect((await cli(...suggestedIn(paused))).stdout).toContain('resumed, limit now 5');
+    expect(await call).toBe('ran');
   });
 
   test('limit tells an idle semaphore from the key that a removed limit has left', {

@@ -27,6 +27,7 @@ import { canMigrate } from './layouts.ts';
 import { type LongHold, longHoldBlock, longHolds } from './long-holds.ts';
 import { type Contents, type Observed, observe } from './observe.ts';
 import { type Overload, overloadBlock, overloadsAmong, possibleHelperKeys } from './overloads.ts';
+import { type Pause, pauseBlock, pausesAmong } from './pauses.ts';
 import { Progress } from './progress.ts';
 import { deadQueues } from './queues.ts';
 import { classify, isSuspect, libraryLabel, type Rules } from './rules.ts';
@@ -47,13 +48,15 @@ interface AuditResult {
   readonly held: HeldLock[];
   /** By key, since each node of a quorum has the same lock. */
   readonly overloads: Map<string, Overload>;
+  readonly pauses: Map<string, Pause>;
 }
 
-interface Report extends Omit<AuditResult, 'held' | 'overloads'> {
+interface Report extends Omit<AuditResult, 'held' | 'overloads' | 'pauses'> {
   /** How many findings of low confidence were left out. */
   readonly hidden: number;
   readonly notes: readonly LongHold[];
   readonly overloaded: readonly Overload[];
+  readonly paused: readonly Pause[];
   /** The servers that could not be read; `undefined` if there are none. */
   readonly unreachable: readonly string[] | undefined;
 }
@@ -68,6 +71,7 @@ export async function audit(options: AuditOptions): Promise<number> {
     findings: [],
     held: [],
     overloads: new Map(),
+    pauses: new Map(),
   };
   await checkShards(connections);
   const failed = unreachableShards(connections);
@@ -100,6 +104,7 @@ export async function audit(options: AuditOptions): Promise<number> {
     hidden,
     notes,
     overloaded,
+    paused: [...result.pauses.values()].sort((a, b) => b.waiting - a.waiting),
     unreachable,
   };
   if (options.json) process.stdout.write(jsonDocument({ ...report, locks: Object.fromEntries(locks) }));
@@ -134,8 +139,10 @@ async function auditServer(
       const ours = await auditKeys(redis, await observe(observer, fresh, page), rules, result);
       result.held.push(...(await heldLocks({ redis, connections }, ours, MIN_LONG_HOLD_MS)));
       const unscanned = pattern === '*' ? [] : ours.flatMap(({ key }) => possibleHelperKeys(key));
-      for (const one of await overloadsAmong({ redis, connections }, [...fresh, ...unscanned]))
+      const helpers = [...fresh, ...unscanned];
+      for (const one of await overloadsAmong({ redis, connections }, helpers))
         result.overloads.set(one.key, one);
+      for (const one of await pausesAmong({ redis, connections }, helpers)) result.pauses.set(one.key, one);
       progress.update(page.looked);
     });
     result.complete &&= cut === undefined;
@@ -185,6 +192,7 @@ function text(report: Report, never: number, options: AuditOptions): string {
   return [
     ...report.findings.flatMap(block),
     ...report.overloaded.flatMap(overloadBlock),
+    ...report.paused.flatMap(pauseBlock),
     ...report.notes.flatMap(longHoldBlock),
     ...end,
     '',
@@ -212,7 +220,7 @@ function block({ key, type, problem, severity, sure, what, ttlMs, idleMs, why, t
 }
 
 function summary(report: Report, never: number): string[] {
-  const { looked, complete, locks, findings, hidden, notes, overloaded, unreachable } = report;
+  const { looked, complete, locks, findings, hidden, notes, overloaded, paused, unreachable } = report;
   const shown = findings.length;
   const libraries = [...locks].map(([library, count]) => `${count} ${libraryLabel(library)}`).join(', ');
   const why = unreachable ? `could not read ${unreachable.join(', ')}` : 'raise --sample to scan more';
@@ -241,7 +249,16 @@ function summary(report: Report, never: number): string[] {
     ...(overloaded.length > 0
       ? [warn(`${overloaded.length} ${overloaded.length === 1 ? 'lock is' : 'locks are'} overloaded.`)]
       : []),
-    ...(shown + hidden + notes.length + overloaded.length === 0 && locks.size > 0 && !unreachable
+    ...(paused.length > 0
+      ? [
+          warn(
+            `${paused.length} ${paused.length === 1 ? 'semaphore is' : 'semaphores are'} paused while callers wait.`,
+          ),
+        ]
+      : []),
+    ...(shown + hidden + notes.length + overloaded.length + paused.length === 0 &&
+    locks.size > 0 &&
+    !unreachable
       ? [good('No problems found.')]
       : []),
   ];

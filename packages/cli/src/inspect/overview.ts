@@ -163,6 +163,7 @@ async function inspectEntry(
         key,
         queues: used.map((location) => queueKeyAt(location, state.kind, '')),
         waiting: state.queueLength,
+        limit: state.limit,
         leases: state.holders.map(({ holder, heldForMs = 0, renewal }) => ({
           ...holder,
           heldForMs,

@@ -21,6 +21,8 @@ export interface QueuedLock {
   /** The keys of its queues. */
   readonly queues: readonly string[];
   readonly waiting: number;
+  /** 0 for a paused semaphore, whose callers wait for an operator, and not for its holders. */
+  readonly limit?: number | undefined;
   readonly leases: readonly Pick<ListedLease, 'clientId' | 'heldForMs' | 'renewal'>[];
 }
 
@@ -51,6 +53,7 @@ export class DeadlockSearch {
   /** Never rejects. */
   async among(all: readonly QueuedLock[]): Promise<Deadlocks> {
     const candidates = all
+      .filter(({ limit }) => limit !== 0)
       .filter((lock) => lock.waiting > 0 && lock.leases.length > 0 && sinceGrantMs(lock) > MIN_LONG_HOLD_MS)
       .filter(({ leases }) => leases.every(({ renewal }) => renewal.state !== 'missed'))
       .sort((a, b) => sinceGrantMs(b) - sinceGrantMs(a));

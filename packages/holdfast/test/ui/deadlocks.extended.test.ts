@@ -33,6 +33,14 @@ describe.skipIf(!hasBrowser('suspected deadlocks'))('in a browser', () => {
     });
     // One holder has missed a renewal, so its lease will expire.
     await cross('dead', () => redis.pexpire('lock:dead:1', 300_000));
+    // One of the two waits for the end of a pause.
+    const [one, two] = [scene.process('paused-1'), scene.process('paused-2')];
+    const { fencingToken, holderId } = await one.semaphore('paused:1', { limit: 1 }).acquire();
+    await redis.zadd('lock:paused:1', 300e6 - fencingToken, `=${holderId.split(':')[0]}`);
+    await holdLong(redis, two, 'paused:2', 300_000);
+    await one.semaphore('paused:1').setLimit(0);
+    leaveWaiting(one.lock('paused:2').acquire());
+    leaveWaiting(two.semaphore('paused:1', { limit: 1 }).acquire());
     // These holds usually take 17 minutes.
     await cross('slow', async () => {
       const { holder } = await crowd.inspect('slow:1');

@@ -181,10 +181,10 @@ function onlyPartOf(lock: Lock | Semaphore): ReturnType<typeof LockSet.partsOf> 
   return { context, parts: [partOf(lock, context, () => lock as Lock)], options: {} };
 }
 
-/** A line is as wide as the number of its jobs that can run together. */
+/** A line is as wide as the number of its jobs that can run together, once any pause is over. */
 function lineOf(parts: readonly Part[], limit?: number): Line {
   const identity = JSON.stringify([limit, parts.map(({ key, permits }) => [key, permits])]);
-  const width = parts.reduce((most, part) => Math.min(most, part.limit() / part.permits), MAX_WIDTH);
+  const width = parts.reduce((most, part) => Math.min(most, part.usualLimit() / part.permits), MAX_WIDTH);
   return [hash('sha1', identity, 'base64url'), Math.max(1, Math.floor(width))];
 }
 
