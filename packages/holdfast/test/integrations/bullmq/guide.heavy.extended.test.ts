@@ -6,7 +6,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Queue } from 'bullmq';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { eventually, installPackages, startServer, startWorker } from '../../../../testkit/src/index.ts';
+import {
+  eventually,
+  freePort,
+  installPackages,
+  startServer,
+  startWorker,
+} from '../../../../testkit/src/index.ts';
 import { createProject, type Project, ROOT } from '../support/project.ts';
 
 const PAGES = ['docs/stack/bullmq.md', 'docs/recipes/README.md'].map((file) =>
@@ -52,6 +58,13 @@ import { connection } from './app.ts';
 import { unpark } from './unpark.ts';
 await unpark(new Queue('export', { connection }));
 process.exit();`,
+  'run-admin.ts': `
+import express from 'express';
+import { register } from 'prom-client';
+import { admin } from './admin.ts';
+import './gauge.ts';
+const app = express().use('/admin', admin).get('/metrics', async (_, response) => response.send(await register.metrics()));
+app.listen(Number(process.argv[2]), '127.0.0.1');`,
   'nest.ts': `
 import { BullModule } from '@nestjs/bullmq';
 import { Module } from '@nestjs/common';
@@ -78,7 +91,8 @@ let project: Project;
 beforeAll(async () => {
   const nest = { '@nestjs/common': '12.9.0', '@nestjs/core': '12.9.0', '@nestjs/bullmq': '12.0.2' };
   const peers = { bullmq: '6.9.14', ioredis: '6.2.0', 'reflect-metadata': '0.2.2', rxjs: '7.8.2' };
-  project = createProject(await installPackages({ ...nest, ...peers }));
+  const admin = { express: '5.3.0', '@types/express': '5.0.6', 'prom-client': '15.1.3' };
+  project = createProject(await installPackages({ ...nest, ...peers, ...admin }));
   const write = (file: string, text: string) => writeFileSync(join(project.path, file), text);
   for (const [, file = '', code = ''] of PAGES.join('').matchAll(
     /^```(?:ts|typescript)\n\/\/ (\S+)\n(.*?)^```$/gms,
@@ -220,6 +234,31 @@ test('20 jobs start in a second, also while earlier ones still run', async () =>
   await app.add(Array.from({ length: 61 }, (_, i) => `tenant${i}`));
   await app.reach({ active: 62, delayed: 0 });
   expect(performance.now() - since).toBeGreaterThan(3_000);
+});
+
+test('the admin routes and the gauge show the backlogs, for as long as they last', async () => {
+  const port = await freePort();
+  await using app = await start('worker.js', String(port));
+  app.run('run-admin.js');
+  const get = (path: string) =>
+    eventually(() => fetch(`http://127.0.0.1:${port}/${path}`), { withinMs: 45_000 });
+  const samples = async () => (await (await get('metrics')).text()).match(/^export_parked_jobs.*/gm) ?? [];
+  await app.add([...Array(5).fill('a'), ...Array(9).fill('b')]);
+  await app.reach({ active: 4, delayed: 10 });
+  const [last] = await app.add(['b']);
+  await app.reach({ active: 4, delayed: 11 });
+  expect(await (await get('admin/backlogs')).json()).toMatchObject([
+    { names: expect.arrayContaining(['tenant:b']), count: 8 },
+    { names: expect.arrayContaining(['tenant:a']), count: 3 },
+  ]);
+  expect(await (await get(`admin/jobs/${last?.id}`)).json()).toEqual({ position: 8 });
+  expect(await samples()).toEqual([
+    expect.stringMatching(/tenant:b.* 8$/),
+    expect.stringMatching(/tenant:a.* 3$/),
+  ]);
+  await app.server.command('SET', 'go', 1);
+  await app.reach({ completed: 15 });
+  expect(await samples()).toEqual([]);
 });
 
 test("unpark() promotes the parked jobs, and not the application's own", async () => {
