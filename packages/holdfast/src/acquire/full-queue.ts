@@ -30,8 +30,8 @@ export function outageBehind(backlog: Backlog, { store, clock }: Session, key: s
   )
     return new Error('no reply from the server');
   // A refusal from before these callers arrived may belong to an outage that has ended. It counts only if
-  // flow control has parked them because of it, so that they could not get a refusal of their own.
+  // flow control has gated them because of it, so that they could not get a refusal of their own.
   if (refusal === undefined) return undefined;
-  const isParkedForIt = last.isRefusingAll && backlog.outage.error !== undefined;
-  return refusal.at >= backlog.createdAt || isParkedForIt ? refusal.error : undefined;
+  const isGatedForIt = last.isRefusingAll && backlog.outage.error !== undefined;
+  return refusal.at >= backlog.createdAt || isGatedForIt ? refusal.error : undefined;
 }

@@ -25,7 +25,7 @@ const HURRIED: Record<string, Call> = {
 };
 
 /**
- * The outcomes of a call every 50 ms around the end of a stall, which has parked several groups of callers.
+ * The outcomes of a call every 50 ms around the end of a stall, which has gated several groups of callers.
  */
 async function outcomesOf(call: Call, longerByMs = 0): Promise<string[]> {
   const outcomes: Promise<string>[] = [];
@@ -48,16 +48,16 @@ describe('on a distant server with capacity to spare', () => {
   it.for(Object.entries(HURRIED))(
     '%s fails only if a stall of one more round trip would fail it',
     async ([, call]) => {
-      const parked = await outcomesOf(call);
+      const gated = await outcomesOf(call);
       const noGates = vi.spyOn(Gates.prototype, 'of').mockReturnValue(undefined);
-      const unparked = await outcomesOf(call, ROUND_TRIP_MS).finally(() => noGates.mockRestore());
-      expect(new Set(parked.filter((_, i) => unparked[i] === 'done'))).toEqual(new Set(['done']));
+      const ungated = await outcomesOf(call, ROUND_TRIP_MS).finally(() => noGates.mockRestore());
+      expect(new Set(gated.filter((_, i) => ungated[i] === 'done'))).toEqual(new Set(['done']));
       // These are called after the first reply has arrived.
-      expect(new Set(parked.slice(23))).toEqual(new Set(['done']));
+      expect(new Set(gated.slice(23))).toEqual(new Set(['done']));
     },
   );
 
-  it('the first reply admits the parked callers, even if its ping has just timed out', async () => {
+  it('the first reply admits the gated callers, even if its ping has just timed out', async () => {
     for (let stallMs = 3_000; stallMs < 9_000; stallMs += 130)
       await Congestion.play(async (world) => {
         world.roundTripMs = ROUND_TRIP_MS;
@@ -65,7 +65,7 @@ describe('on a distant server with capacity to spare', () => {
         world.stall(stallMs);
         void world.offer(10, 3_000, locks(holdfast));
         await sleep(stallMs);
-        const call = holdfast.lock('parked').use(nothing, { waitMs: 1.6 * ROUND_TRIP_MS });
+        const call = holdfast.lock('gated').use(nothing, { waitMs: 1.6 * ROUND_TRIP_MS });
         expect(await outcomeOf(call), `a stall of ${stallMs} ms`).toBe('done');
       });
   });

@@ -19,10 +19,10 @@ import { isPing } from './limited-server.ts';
 const pings = ({ sent }: Congestion) => sent.filter(isPing).length;
 const never = () => new Promise(nothing);
 
-async function parksCallers(holdfast: Holdfast, world: Congestion): Promise<boolean> {
-  void outcomeOf(holdfast.lock('parked').use(nothing));
+async function gatesCallers(holdfast: Holdfast, world: Congestion): Promise<boolean> {
+  void outcomeOf(holdfast.lock('gated').use(nothing));
   await sleep(1);
-  return commandsFor(world, 'parked').length === 0;
+  return commandsFor(world, 'gated').length === 0;
 }
 
 describe('a stall', () => {
@@ -51,7 +51,7 @@ describe('a stall', () => {
       world.stall(6_000);
       await using holdfast = new Holdfast(world.clients(), { prefix: false });
       await world.offer(20, 5_000, locks(holdfast));
-      expect(await parksCallers(holdfast, world)).toBe(true);
+      expect(await gatesCallers(holdfast, world)).toBe(true);
     }));
 
   it('is noticed during a burst, without a further call', () =>
@@ -95,7 +95,7 @@ describe('a server that replies', () => {
       await world.limitTo(100, locks(holdfast));
       // The count restarts when its first call is answered, so it can take twice 500 calls.
       for (let i = 0; i < 55; i++, await sleep(10)) world.burst(20, locks(holdfast));
-      expect(await parksCallers(holdfast, world)).toBe(true);
+      expect(await gatesCallers(holdfast, world)).toBe(true);
     }));
 
   it('gets a burst at once if it has coped with one before', () =>
@@ -128,9 +128,9 @@ describe('a group', () => {
       await world.limitTo(50, locks(holdfast));
       await fallBehind(world, locks(holdfast, { waitMs: 100 }), 1_000);
       const sentNames = () =>
-        new Set(world.sent.flatMap(({ keys }) => keys).filter((key) => key.startsWith('parked')));
+        new Set(world.sent.flatMap(({ keys }) => keys).filter((key) => key.startsWith('gated')));
       const first = holdfast.lock('first').use(sentNames);
-      world.burst(150, (name) => holdfast.lock(`parked ${name}`).use(nothing, { waitMs: 4_000 }));
+      world.burst(150, (name) => holdfast.lock(`gated ${name}`).use(nothing, { waitMs: 4_000 }));
       expect((await first).size).toBeLessThan(100);
     }));
 
@@ -218,7 +218,7 @@ describe('a group', () => {
   });
 });
 
-describe('parked callers go on', () => {
+describe('gated callers go on', () => {
   // A fast server could otherwise keep the process reading replies, group after group, while no timer runs.
   it('in a later turn of the event loop than the reply to the group before them', () =>
     Congestion.play(async (world) => {
@@ -227,7 +227,7 @@ describe('parked callers go on', () => {
       const sentMeanwhile: Command[] = [];
       const client = intercepted(world.clients()[0], async (command, send) => {
         if (isReadingPing) sentMeanwhile.push(command);
-        const endsGroup = isPing(command) && commandsFor(world, 'parked').length > 0;
+        const endsGroup = isPing(command) && commandsFor(world, 'gated').length > 0;
         const reply = await send();
         if (endsGroup) {
           groups++;
@@ -238,10 +238,10 @@ describe('parked callers go on', () => {
       });
       const holdfast = await world.open({}, [client]);
       await fallBehind(world, locks(holdfast), 500);
-      const calls = world.burst(300, (name) => holdfast.lock(`parked ${name}`).acquire());
+      const calls = world.burst(300, (name) => holdfast.lock(`gated ${name}`).acquire());
       expect(await distinct(calls)).toEqual(['done']);
       expect(groups).toBeGreaterThan(0);
-      expect(sentMeanwhile.flatMap(({ keys }) => keys).filter((key) => key.startsWith('parked'))).toEqual([]);
+      expect(sentMeanwhile.flatMap(({ keys }) => keys).filter((key) => key.startsWith('gated'))).toEqual([]);
     }));
 
   const FAULTS = {
@@ -261,7 +261,7 @@ describe('parked callers go on', () => {
         isDown = true;
         await world.offer(30, outageMs, locks(holdfast));
         isDown = false;
-        expect(await outcomeOf(holdfast.lock('parked').use(nothing, { waitMs: withinMs }))).toBe('done');
+        expect(await outcomeOf(holdfast.lock('gated').use(nothing, { waitMs: withinMs }))).toBe('done');
       });
   });
 
@@ -285,12 +285,12 @@ describe('parked callers go on', () => {
       );
       const holdfast = await world.open({}, [client]);
       await fallBehind(world, locks(holdfast), 500);
-      expect(await outcomeOf(holdfast.lock('parked').use(nothing))).toBe('done');
+      expect(await outcomeOf(holdfast.lock('gated').use(nothing))).toBe('done');
     }),
   );
 });
 
-describe('a parked caller that gives up is told', () => {
+describe('a gated caller that gives up is told', () => {
   it.for([
     { reason: 'WRONGPASS invalid username-password pair', isDisconnected: true, refuses: isPing },
     {
@@ -311,11 +311,11 @@ describe('a parked caller that gives up is told', () => {
       const holdfast = await world.open({}, [client]);
       isDown = true;
       await fallBehind(world, locks(holdfast), 0);
-      const call = holdfast.lock('parked').acquire({ waitMs: 500 });
+      const call = holdfast.lock('gated').acquire({ waitMs: 500 });
       await sleep(10);
       pending[0]?.();
       await expect(call).rejects.toMatchObject({ cause: { message: reason } });
-      expect(commandsFor(world, 'parked')).toEqual([]);
+      expect(commandsFor(world, 'gated')).toEqual([]);
     }),
   );
 
@@ -325,7 +325,7 @@ describe('a parked caller that gives up is told', () => {
       const holdfast = await world.open({}, clients);
       await fallBehind(world, locks(holdfast), 2_000);
       Object.assign(clients[0] as object, { tlsError: () => new Error('certificate has expired') });
-      await expect(holdfast.lock('parked').acquire({ waitMs: 500 })).rejects.toThrow(
+      await expect(holdfast.lock('gated').acquire({ waitMs: 500 })).rejects.toThrow(
         'certificate has expired',
       );
     }));
@@ -350,11 +350,11 @@ describe('in a quorum', () => {
       expect(missed).toBeLessThan(pings(world) / 6);
     }, 3));
 
-  it('parked callers go on as soon as a majority is back', () =>
+  it('gated callers go on as soon as a majority is back', () =>
     inStall(
       20_000,
       async (holdfast) => {
-        expect(await outcomeOf(holdfast.lock('parked').use(nothing, { waitMs: 20_020 }))).toBe('done');
+        expect(await outcomeOf(holdfast.lock('gated').use(nothing, { waitMs: 20_020 }))).toBe('done');
       },
       3,
     ));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nextGroup } from '../../src/acquire/flow/group.ts';
 
-describe('the next group of parked callers', () => {
+describe('the next group of gated callers', () => {
   it.for([
     ['fills 750 ms of the server', { callers: 100, costMs: 250, tookMs: 300 }, 300],
     ['does not depend on the distance', { callers: 100, costMs: 250, tookMs: 2_000 }, 300],

@@ -1,18 +1,18 @@
 /**
- * Decides whether a request is parked at its server's `Gate`. `acquire()` asks once, before the request's
- * first command. The waiting itself is done by a `ParkedRequest`.
+ * Decides whether a request is waiting at its server's `Gate`. `acquire()` asks once, before the request's
+ * first command. The waiting itself is done by a `GatedRequest`.
  *
- * While the server is *behind* (a ping is overdue), requests are parked unless they bypass the gate. During a
+ * While the server is *behind* (a ping is overdue), requests are gated unless they bypass the gate. During a
  * mere *burst* (many calls are unanswered), only the patient ones are, which can afford the delay
  * (`spare-time.ts`).
  */
 import type { Context } from '../context.ts';
 import type { Request } from '../request.ts';
 import type { Gate } from './gate.ts';
-import { ParkedRequest } from './parked-request.ts';
+import { GatedRequest } from './gated-request.ts';
 import { isPatient, maxDelayMs } from './spare-time.ts';
 
-/** Parks the request if necessary. Returns the promise of its admission, or `undefined` if it may go now. */
+/** Gates the request if necessary. Returns the promise of its admission, or `undefined` if it may go now. */
 export function passGate({ gates, partsForCall }: Context, request: Request): Promise<void> | undefined {
   const { target, settings } = request;
   // `isManual` is set for a drop-in, whose callers have already waited at the gate.
@@ -23,22 +23,22 @@ export function passGate({ gates, partsForCall }: Context, request: Request): Pr
   // Counting this caller may change the gate's state, so it comes before the state is read.
   if (sends) gate.arrive(target.key);
   const mustWait = gate.state === 'behind' || (gate.state === 'burst' && isPatient(request));
-  // A request is parked if it would add load while it must wait, or if it would overtake a parked caller.
+  // A request is gated if it would add load while it must wait, or if it would overtake a gated caller.
   if (!(mustWait && sends) && !wouldOvertake(gate, request)) return undefined;
-  const caller = new ParkedRequest(request, gate, partsForCall().waiters);
-  gate.parked.add(caller);
-  // If the gate's state lets this request go, all parked callers go now, so that it need not overtake them.
-  if (!mustWait) gate.parked.admitAll();
+  const caller = new GatedRequest(request, gate, partsForCall().waiters);
+  gate.gated.add(caller);
+  // If the gate's state lets this request go, all gated callers go now, so that it need not overtake them.
+  if (!mustWait) gate.gated.admitAll();
   return caller.admission;
 }
 
-/** Whether a parked caller wants one of the same names. `names` is set in a request for several locks. */
-function wouldOvertake({ parked }: Gate, { details: { names }, target }: Request): boolean {
-  return names === undefined ? parked.has(target.name) : names.some(parked.has, parked);
+/** Whether a gated caller wants one of the same names. `names` is set in a request for several locks. */
+function wouldOvertake({ gated }: Gate, { details: { names }, target }: Request): boolean {
+  return names === undefined ? gated.has(target.name) : names.some(gated.has, gated);
 }
 
 /**
- * Whether an earlier request of the same `all()` has passed the gate. If the call were parked again, it would
+ * Whether an earlier request of the same `all()` has passed the gate. If the call were gated again, it would
  * lose its place, and block the parts that it has already acquired.
  */
 function isFollowUp({ details: { hooks, mode, isFirstRequest } }: Request): boolean {

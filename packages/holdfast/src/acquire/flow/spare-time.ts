@@ -1,6 +1,6 @@
 /**
- * Estimates how much delay a request can afford. Flow control uses this to decide whether to park a request
- * (`pass-gate.ts`), and when a parked one cannot wait any longer (`parked-request.ts`).
+ * Estimates how much delay a request can afford. Flow control uses this to decide whether to gate a request
+ * (`pass-gate.ts`), and when a gated one cannot wait any longer (`gated-request.ts`).
  */
 import type { Hold } from '../../lease/hold.ts';
 import type { Request } from '../request.ts';
@@ -23,14 +23,14 @@ export function maxDelayMs({ isTry, settings: { minHoldMs }, target, details }: 
 /** Whether a few more round trips would cost the caller nothing. */
 export function isPatient({ queues, details, settings, signal, ttlMs, within }: Request): boolean {
   const { waitMs, maxOutageMs, maxWaiters } = settings;
-  // A parked caller counts towards `maxWaiters`, so parking it could get the next caller rejected.
+  // A gated caller counts towards `maxWaiters`, so gating it could get the next caller rejected.
   if (maxWaiters < Infinity) return false;
   if (within.some(endsSoon)) return false;
   // A try wants its answer at once. The request of a `singleFlight` stands for several callers, whose
   // deadlines its `waitMs` does not show.
   if (!queues || details.flight) return false;
-  // Parking in a burst keeps leases from expiring while their replies are delayed. A lease that outlasts the
-  // whole wait cannot expire that way. Its caller could only lose by being parked, since the functions of
+  // Gating in a burst keeps leases from expiring while their replies are delayed. A lease that outlasts the
+  // whole wait cannot expire that way. Its caller could only lose by being gated, since the functions of
   // callers that are admitted earlier could use up its wait.
   if (ttlMs > waitMs) return false;
   return Math.min(waitMs, maxOutageMs) > (signal ? PATIENT_MS.withSignal : PATIENT_MS.plain);

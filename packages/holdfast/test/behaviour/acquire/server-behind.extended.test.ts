@@ -59,7 +59,7 @@ test('a burst on a near server starts no more than one group of 2,000 jobs in a 
     most = Math.max(most, ++inTurn);
   };
   await Promise.all(Array.from({ length: 20_000 }, (_, i) => holdfast.lock(`order:${i}`).use(job)));
-  // The first 500 calls are sent before the gate parks any, and the first group follows them at once.
+  // The first 500 calls are sent before any is gated, and the first group follows them at once.
   expect(most).toBeLessThan(2_600);
 });
 

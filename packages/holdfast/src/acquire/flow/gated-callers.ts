@@ -4,10 +4,10 @@
  */
 import { type Group, MAX_BURST } from './group.ts';
 
-export interface ParkedCaller {
+export interface GatedCaller {
   /** The names of the locks that the caller wants. Later callers for these names queue behind it. */
   readonly names: readonly string[];
-  /** Resolves when the caller is admitted, and rejects if it fails while parked. */
+  /** Resolves when the caller is admitted, and rejects if it fails while gated. */
   readonly admission: Promise<unknown>;
   /** When the caller is expected to give up; `Infinity` if never. */
   readonly leavesAt: number;
@@ -21,13 +21,13 @@ export interface ParkedCaller {
   onSilence(): void;
 }
 
-export class ParkedCallers {
+export class GatedCallers {
   /**
-   * How long after its call the signal of a parked caller last aborted, by `patienceClass` (callers with a
+   * How long after its call the signal of a gated caller last aborted, by `patienceClass` (callers with a
    * similar `waitMs`). A signal does not reveal its timeout, so this serves as the estimate for the others.
    */
   readonly abortsAfterMs = new Map<string, number>();
-  private readonly callers = new Set<ParkedCaller>();
+  private readonly callers = new Set<GatedCaller>();
   /** The number of callers for each name. An admitted caller counts until it continues, a microtask later. */
   private readonly countByName = new Map<string, number>();
 
@@ -39,7 +39,7 @@ export class ParkedCallers {
     return this.countByName.size > 0 && this.countByName.has(name);
   }
 
-  add(caller: ParkedCaller): void {
+  add(caller: GatedCaller): void {
     const forget = () => {
       this.callers.delete(caller);
       this.count(caller, -1);
@@ -55,7 +55,7 @@ export class ParkedCallers {
    */
   admitGroup({ size, neededMs }: Group, now: number): number {
     let requests = 0;
-    // This many callers have to stay parked anyway, so passing them over leaves no place in the group empty.
+    // This many callers have to stay gated anyway, so passing them over leaves no place in the group empty.
     let surplus = this.size - size;
     let room = size;
     for (const caller of this.callers) {
@@ -78,7 +78,7 @@ export class ParkedCallers {
   admitExpiring(roundTripMs: number): void {
     const wanted = new Set<string>();
     const hasFewCallers = (name: string) => (this.countByName.get(name) ?? 0) <= MAX_BURST;
-    const going: ParkedCaller[] = [];
+    const going: GatedCaller[] = [];
     for (const caller of [...this.callers].reverse()) {
       const isExpiring = caller.hasLastChance?.(roundTripMs) && caller.names.every(hasFewCallers);
       if (!isExpiring && !caller.names.some(wanted.has, wanted)) continue;
@@ -101,7 +101,7 @@ export class ParkedCallers {
     for (const caller of this.callers) caller.onSilence();
   }
 
-  private count({ names }: ParkedCaller, change: number): void {
+  private count({ names }: GatedCaller, change: number): void {
     for (const name of names) {
       const count = (this.countByName.get(name) ?? 0) + change;
       if (count === 0) this.countByName.delete(name);

@@ -1,4 +1,4 @@
-/** What becomes of a caller that flow control parks. */
+/** What becomes of a caller that flow control gates. */
 import { describe, expect, it } from 'vitest';
 import type { Client, Command, Holdfast, HoldfastEvents } from '../../src/index.ts';
 import { Mutex } from '../../src/integrations/redis-semaphore/index.ts';
@@ -18,7 +18,7 @@ import {
 } from './flow.ts';
 import { isPing } from './limited-server.ts';
 
-describe('a parked caller', () => {
+describe('a gated caller', () => {
   for (const [nodes, error] of [
     [1, 'ConnectionError'],
     [3, 'QuorumError'],
@@ -27,14 +27,14 @@ describe('a parked caller', () => {
       inStall(
         5_000,
         async (holdfast, world) => {
-          const lock = holdfast.lock('parked');
+          const lock = holdfast.lock('gated');
           const calledAt = performance.now();
           const calls = [
             lock.use(nothing, { waitMs: 500 }),
             lock.use(nothing, { waitMs: Infinity, maxOutageMs: 700 }),
             lock.tryUse(nothing),
             lock.use(nothing, { signal: abortsAfter(900) }),
-            holdfast.semaphore('parked permits', { limit: 2 }).use(nothing, { waitMs: 1_100 }),
+            holdfast.semaphore('gated permits', { limit: 2 }).use(nothing, { waitMs: 1_100 }),
             lock.use(nothing, { waitMs: 1 }),
           ];
           const ends = calls.map(async (call) => [
@@ -50,18 +50,18 @@ describe('a parked caller', () => {
             [error, 50],
           ]);
           await sleep(5_000);
-          expect(commandsFor(world, 'parked')).toEqual([]);
+          expect(commandsFor(world, 'gated')).toEqual([]);
         },
         nodes,
       ));
 
   it('of singleFlight does not even read', () =>
     inStall(2_000, async (holdfast, world) => {
-      expect(await outcomeOf(holdfast.singleFlight('parked', nothing, { waitMs: 500 }))).toBe(
+      expect(await outcomeOf(holdfast.singleFlight('gated', nothing, { waitMs: 500 }))).toBe(
         'ConnectionError',
       );
       await sleep(3_000);
-      expect(commandsFor(world, 'parked')).toEqual([]);
+      expect(commandsFor(world, 'gated')).toEqual([]);
     }));
 
   it.for([false, true])('keeps its order, with localTurns: %s', (localTurns) =>
@@ -91,7 +91,7 @@ describe('a parked caller', () => {
       expect(order).toEqual(order.toSorted((a, b) => a - b));
     }));
 
-  it('of all() is parked only for its first part', () =>
+  it('of all() is gated only for its first part', () =>
     Congestion.play(async (world) => {
       const holdfast = await world.open();
       await world.limitTo(50, locks(holdfast));
@@ -210,7 +210,7 @@ describe('a parked caller', () => {
       world.roundTripMs = 300;
       const holdfast = await world.open();
       await holdfast.singleFlight('warm', () => api(holdfast).use(nothing));
-      // The parked callers need more than one group.
+      // The gated callers need more than one group.
       world.stall(12_000);
       await world.offer(30, 12_000, () => api(holdfast).use(nothing, { waitMs: 30_000 }));
       expect(await distinct(await world.offer(20, 500, (name) => call(holdfast, name)))).toEqual(['done']);
@@ -236,14 +236,14 @@ describe('a parked caller', () => {
   it('has its time counted in the waited event', () =>
     inStall(2_000, async (holdfast) => {
       const waits: HoldfastEvents['waited'][] = [];
-      holdfast.on('waited', (event) => event.name === 'parked' && waits.push(event));
-      await holdfast.lock('parked').use(nothing);
-      expect(waits).toEqual([{ name: 'parked', outcome: 'acquired', waitedMs: expect.closeTo(2_000, -2.5) }]);
+      holdfast.on('waited', (event) => event.name === 'gated' && waits.push(event));
+      await holdfast.lock('gated').use(nothing);
+      expect(waits).toEqual([{ name: 'gated', outcome: 'acquired', waitedMs: expect.closeTo(2_000, -2.5) }]);
     }));
 
   it('is cancelled by close(), after which the pings stop', () =>
     inStall(30_000, async (holdfast, world) => {
-      const call = outcomeOf(holdfast.lock('parked').use(nothing, { waitMs: Infinity }));
+      const call = outcomeOf(holdfast.lock('gated').use(nothing, { waitMs: Infinity }));
       const before = world.sent.filter(isPing).length;
       await holdfast.close();
       expect(await call).toBe('ClosedError');
@@ -256,7 +256,7 @@ describe('a parked caller', () => {
       const clients = world.clients();
       const holdfast = await world.open({}, clients);
       await fallBehind(world, locks(holdfast), 30_000);
-      const call = outcomeOf(holdfast.lock('parked').use(nothing, { waitMs: Infinity }));
+      const call = outcomeOf(holdfast.lock('gated').use(nothing, { waitMs: Infinity }));
       Object.assign(clients[0] as Client, { state: 'closed' });
       world.rejection = new Error('Connection is closed.');
       expect(await Promise.race([call, sleep(2_000)])).toBe('ClosedError');
@@ -267,15 +267,15 @@ describe('a parked caller', () => {
       const holdfast = await world.open();
       world.rejection = new Error('The client is offline');
       await world.offer(30, 2_000, locks(holdfast));
-      await expect(holdfast.lock('parked').acquire({ waitMs: 500 })).rejects.toThrow('The client is offline');
-      expect(commandsFor(world, 'parked')).toEqual([]);
+      await expect(holdfast.lock('gated').acquire({ waitMs: 500 })).rejects.toThrow('The client is offline');
+      expect(commandsFor(world, 'gated')).toEqual([]);
       world.rejection = undefined;
-      expect(await outcomeOf(holdfast.lock('parked').use(nothing, { waitMs: 150 }))).toBe('done');
+      expect(await outcomeOf(holdfast.lock('gated').use(nothing, { waitMs: 150 }))).toBe('done');
     }));
 
   it('warns if its wait is infinite, and costs at most two pings a second', () =>
     inStall(20_000, async (holdfast, world) => {
-      await holdfast.lock('parked').use(nothing, { waitMs: Infinity });
+      await holdfast.lock('gated').use(nothing, { waitMs: Infinity });
       expect(warningsOf(world, 'HOLDFAST_STILL_TRYING')).toHaveLength(1);
       expect(world.sent.filter(isPing).length).toBeLessThan(2 * 20);
     }));
@@ -283,17 +283,17 @@ describe('a parked caller', () => {
   it('does not blame the server for a blocked event loop', () =>
     inStall(300, async (holdfast, world) => {
       world.roundTripMs = 100;
-      const call = outcomeOf(holdfast.lock('parked').use(nothing, { waitMs: 1_500 }));
+      const call = outcomeOf(holdfast.lock('gated').use(nothing, { waitMs: 1_500 }));
       world.block(2_000);
       expect(await call).toBe('done');
     }));
 
   it('does not run a scheduled job once its minHoldMs has passed', () =>
     inStall(300, async (holdfast, world) => {
-      const call = outcomeOf(holdfast.lock('parked', { minHoldMs: 3_500 }).tryUse(nothing));
+      const call = outcomeOf(holdfast.lock('gated', { minHoldMs: 3_500 }).tryUse(nothing));
       world.block(4_000);
       expect(await call).toBe('ConnectionError');
-      expect(commandsFor(world, 'parked')).toEqual([]);
+      expect(commandsFor(world, 'gated')).toEqual([]);
     }));
 
   it('is told that the lock is busy if others wait for it on a server that replies', () =>
@@ -332,12 +332,12 @@ describe('the caller of a drop-in', { meta: { warnings: ['HOLDFAST_SERVER_BEHIND
     return Object.assign(acquire, { client });
   }
 
-  it('is parked beyond its timeout, as the original waits for its client, unless its signal aborts', () =>
+  it('is gated beyond its timeout, as the original waits for its client, unless its signal aborts', () =>
     Congestion.play(async (world) => {
       const acquire = await stalled(world);
-      const call = outcomeOf(acquire('parked'));
-      expect(await outcomeOf(acquire('parked too', abortsAfter(2_000)))).toBe('AbortError');
-      expect(commandsFor(world, 'parked')).toEqual([]);
+      const call = outcomeOf(acquire('gated'));
+      expect(await outcomeOf(acquire('gated too', abortsAfter(2_000)))).toBe('AbortError');
+      expect(commandsFor(world, 'gated')).toEqual([]);
       expect(await call).toBe('done');
     }));
 
@@ -356,7 +356,7 @@ describe('the caller of a drop-in', { meta: { warnings: ['HOLDFAST_SERVER_BEHIND
       expect(order).toEqual(order.toSorted((a, b) => a - b));
     }));
 
-  it('is not parked if the client has a command timeout', () =>
+  it('is not gated if the client has a command timeout', () =>
     Congestion.play(async (world) => {
       const call = (await stalled(world, { options: { commandTimeout: 60_000 } }))('sent');
       await sleep(1);

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { type ParkedCaller, ParkedCallers } from '../../src/acquire/flow/parked-callers.ts';
+import { type GatedCaller, GatedCallers } from '../../src/acquire/flow/gated-callers.ts';
 
 /** Returns the positions of the callers that `admit` lets go. */
-function admitted(callers: Partial<ParkedCaller>[], admit: (parked: ParkedCallers) => unknown): number[] {
-  const parked = new ParkedCallers();
+function admitted(callers: Partial<GatedCaller>[], admit: (gated: GatedCallers) => unknown): number[] {
+  const gated = new GatedCallers();
   const order: number[] = [];
   const usual = {
     names: ['a'],
@@ -12,14 +12,13 @@ function admitted(callers: Partial<ParkedCaller>[], admit: (parked: ParkedCaller
     requests: 1,
     onSilence() {},
   };
-  for (const [i, caller] of callers.entries())
-    parked.add({ ...usual, admit: () => order.push(i), ...caller });
-  admit(parked);
+  for (const [i, caller] of callers.entries()) gated.add({ ...usual, admit: () => order.push(i), ...caller });
+  admit(gated);
   return order;
 }
 
-describe('a group of parked callers', () => {
-  const ofTwo = (parked: ParkedCallers) => parked.admitGroup({ size: 2, neededMs: 100 }, 0);
+describe('a group of gated callers', () => {
+  const ofTwo = (gated: GatedCallers) => gated.admitGroup({ size: 2, neededMs: 100 }, 0);
 
   it('passes over only as many as do not fit', () => {
     expect(admitted([{ leavesAt: 50 }, { leavesAt: 50 }, {}], ofTwo)).toEqual([1, 2]);
@@ -32,7 +31,7 @@ describe('a group of parked callers', () => {
 
 describe('a caller that cannot wait for the next group', () => {
   const leaver = { hasLastChance: () => true };
-  const leavers = (parked: ParkedCallers) => parked.admitExpiring(100);
+  const leavers = (gated: GatedCallers) => gated.admitExpiring(100);
 
   it('follows the earlier callers for its name', () => {
     expect(admitted([{}, { names: ['b'] }, leaver, {}], leavers)).toEqual([0, 2]);
@@ -43,9 +42,9 @@ describe('a caller that cannot wait for the next group', () => {
   });
 });
 
-it('forgets when signals have aborted once nobody is parked', () => {
-  const parked = new ParkedCallers();
-  parked.abortsAfterMs.set('bucket', 100);
-  parked.admitAll();
-  expect(parked.abortsAfterMs.size).toBe(0);
+it('forgets when signals have aborted once nobody is gated', () => {
+  const gated = new GatedCallers();
+  gated.abortsAfterMs.set('bucket', 100);
+  gated.admitAll();
+  expect(gated.abortsAfterMs.size).toBe(0);
 });

@@ -1,7 +1,7 @@
 /**
- * A `Request` while it is parked at its server's `Gate`. It tells the gate how much time it has left, and
+ * A `Request` while it waits at its server's `Gate`. It tells the gate how much time it has left, and
  * waits to be admitted. If its time runs out first, it fails at the same moment and with the same error as
- * if it had been sent. `pass-gate.ts` decides which requests are parked.
+ * if it had been sent. `pass-gate.ts` decides which requests are gated.
  */
 import { AcquireTimeoutError } from '../../errors.ts';
 import { patienceClass } from '../../protocol/holder-id.ts';
@@ -12,10 +12,10 @@ import type { Outage } from '../outage.ts';
 import type { Request } from '../request.ts';
 import type { Waiters } from '../waiters.ts';
 import type { Gate } from './gate.ts';
-import type { ParkedCaller } from './parked-callers.ts';
+import type { GatedCaller } from './gated-callers.ts';
 import { endsSoon, maxDelayMs, PATIENT_MS } from './spare-time.ts';
 
-export class ParkedRequest implements ParkedCaller {
+export class GatedRequest implements GatedCaller {
   readonly names: readonly string[];
   private readonly outcome = Promise.withResolvers<void>();
   readonly admission = this.outcome.promise;
@@ -36,7 +36,7 @@ export class ParkedRequest implements ParkedCaller {
     this.deadlineAt = Math.min(request.deadlineAt, now + request.settings.maxOutageMs);
     this.timer = new SilenceTimer(this, Math.max(REPLY_GRACE_MS, this.deadlineAt - now));
     this.noteContention();
-    request.parkedSince = now;
+    request.gatedSince = now;
     request.countAsWait();
     if (gate.state === 'behind' && request.outage !== undefined) this.joinOutage(request.outage, now);
     request.onCancel((error) => this.fail(error));
@@ -51,7 +51,7 @@ export class ParkedRequest implements ParkedCaller {
     const { details, patience, startedAt, waitedMs } = this.request;
     if (details.flight) return details.flight.deadlineAt;
     const mayAbort = patience.signal !== undefined && patience.waitMs < Infinity;
-    const abortsAfterMs = (mayAbort && this.gate.parked.abortsAfterMs.get(this.bucket)) || Infinity;
+    const abortsAfterMs = (mayAbort && this.gate.gated.abortsAfterMs.get(this.bucket)) || Infinity;
     const abortsAt = waitedMs < abortsAfterMs + REPLY_GRACE_MS ? startedAt + abortsAfterMs : Infinity;
     return Math.min(this.deadlineAt + this.timer.blockedMs, abortsAt);
   }
@@ -84,7 +84,7 @@ export class ParkedRequest implements ParkedCaller {
     this.outcome.resolve();
   }
 
-  /** Warns if an infinite wait has been parked for a command timeout, since no error will tell its caller. */
+  /** Warns if an infinite wait has been gated for a command timeout, since no error will tell its caller. */
   onSilence(): void {
     const { session, deadlineAt, target } = this.request;
     if (deadlineAt < Infinity || !session.mayWarnStillTrying) return;
@@ -151,7 +151,7 @@ export class ParkedRequest implements ParkedCaller {
   private fail(error: unknown): void {
     if (!this.end()) return;
     const { patience, waitedMs } = this.request;
-    if (patience.signal?.aborted) this.gate.parked.abortsAfterMs.set(this.bucket, waitedMs);
+    if (patience.signal?.aborted) this.gate.gated.abortsAfterMs.set(this.bucket, waitedMs);
     this.outcome.reject(error);
   }
 
