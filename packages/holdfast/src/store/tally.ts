@@ -3,12 +3,12 @@
  * of a quorum can lead to one server at any time, for example after a reconnect and a change of DNS. Votes need
  * no help, since a node accepts a stamp only once. But it would confirm a renewal as often as it is asked.
  *
- * A *tally* is the count of one request's replies. Each of its scripts carries the number of the client that
- * sends it, and the name of a key. The server stores the first number that it sees there, and turns any other
- * number away. This needs neither the server's identity nor a client that shows its reconnects.
+ * A *tally* is the count of one request's replies, and has a serial number. Each of its scripts carries that,
+ * and the number of the client that sends it. The server runs the scripts of one tally for only one client.
+ * This needs neither the server's identity nor a client that shows its reconnects.
  *
- * Successive tallies share that key, so that a busy name has only one. After a server has turned a client
- * away, they move to a new key, so that a mix-up leaves nothing behind that would outlast it.
+ * All tallies of a name share one key, which has a client's number and the range of tallies that belong to
+ * that client. Any client may take the key over with a later tally, so a mix-up that has passed costs no call.
  */
 import { ConnectionError } from '../errors.ts';
 import { newClientId } from '../protocol/holder-id.ts';
@@ -21,18 +21,22 @@ const COUNTS_FOR_MS = 0.9 * KEPT_MS;
 const TURNED_AWAY = 'second client';
 
 /**
- * Returns the Lua that precedes a script. It removes ARGV[1], which is the client's number. The PEXPIRE comes
+ * Returns the Lua that precedes a script. It removes ARGV[1], which is a `ticket`. The PEXPIRE comes
  * first because a server that is out of memory accepts it, and then lets the script go on writing.
  * @param key a Lua expression for the tally's key
  * @param call `redis.pcall` lets the script run unchecked if the Redis user may not use that key
  */
 export function tallyCheck(key: string, call: 'redis.call' | 'redis.pcall'): string {
   return `do
-local number = table.remove(ARGV, 1)
+local client, serial = string.match(table.remove(ARGV, 1), '(%d+) (%d+)')
 local key = ${key}
-local first = ${call}('get', key)
-if type(first) == 'string' and first ~= number then return '${TURNED_AWAY}' end
-if redis.pcall('pexpire', key, '${KEPT_MS}') ~= 1 then ${call}('set', key, number, 'px', '${KEPT_MS}') end
+local stored = ${call}('get', key)
+local owner, first, last = string.match(type(stored) == 'string' and stored or client .. ' 0 0', '(%d+) (%d+) (%d+)')
+serial, first, last = tonumber(serial), tonumber(first), tonumber(last)
+if client ~= owner then first = last + 1 end
+if serial < first then return '${TURNED_AWAY}' end
+redis.pcall('pexpire', key, '${KEPT_MS}')
+${call}('set', key, client .. ' ' .. first .. ' ' .. math.max(last, serial), 'px', '${KEPT_MS}')
 end
 `;
 }
@@ -40,6 +44,8 @@ end
 export interface Tally {
   /** The part of the key that is the same for all names. */
   readonly id: string;
+  /** The first argument of a script that begins with `tallyCheck`. */
+  ticket(clientNumber: number): string;
   /** Resolves with the reply of a script that begins with `tallyCheck`, or rejects if it must not count. */
   count(replying: Promise<unknown>): Promise<unknown>;
 }
@@ -47,25 +53,25 @@ export interface Tally {
 /** The tallies on one list of clients. */
 export class Tallies {
   /** It is random, since another list may have the same servers in another order. */
-  private id = newClientId();
+  private readonly id = newClientId();
+  private begun = 0;
 
   constructor(private readonly clock: Pick<Clock, 'now'>) {}
 
   begin(): Tally {
     const { id, clock } = this;
+    const serial = ++this.begun;
     const endsAt = clock.now() + COUNTS_FOR_MS;
     const count = async (replying: Promise<unknown>) => {
       const reply = await replying;
-      if (String(reply) === TURNED_AWAY) {
-        if (this.id === id) this.id = newClientId();
+      if (String(reply) === TURNED_AWAY)
         throw new ConnectionError(
           'another client of the quorum has reached the same server, which counts only once; check where their addresses lead',
           undefined,
         );
-      }
       if (clock.now() > endsAt) throw new ConnectionError('the reply came too late to count', undefined);
       return reply;
     };
-    return { id, count };
+    return { id, ticket: (clientNumber) => `${clientNumber} ${serial}`, count };
   }
 }

@@ -30,7 +30,7 @@ export function talliedRun(connections: readonly Connection[], tally: Tally): Ru
       return connection.run(call, evaluate);
     const clientPrefix = adapter.keyPrefix;
     const key = clientPrefix + tallyKey(String(keys[0]), tally.id, { prefix: '', clientPrefix });
-    const number = String(connections.indexOf(connection) + 1);
-    return tally.count(connection.run({ script: CHECK + script, keys, args: [number, key, ...args] }));
+    const ticket = tally.ticket(connections.indexOf(connection) + 1);
+    return tally.count(connection.run({ script: CHECK + script, keys, args: [ticket, key, ...args] }));
   };
 }

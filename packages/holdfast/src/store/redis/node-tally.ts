@@ -31,7 +31,7 @@ export class NodeTally {
       send({
         script: tallied(script),
         keys: keys.toSpliced(1, 0, tallyKey(name, tally.id, this.rules)),
-        args: [String(this.number), ...args],
+        args: [tally.ticket(this.number), ...args],
       }),
     );
   }
