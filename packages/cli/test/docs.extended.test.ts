@@ -42,7 +42,11 @@ test.each(examples)(
     // Another page may have taken the same lock `--at-least` for a minute.
     await server.command('FLUSHALL');
     const env = { ...process.env, REDIS_URL: server.url, PATH: `${bin}${delimiter}${process.env.PATH}` };
-    const ended = await execute('bash', ['--norc', '-euo', 'pipefail', '-c', code], { cwd: bin, env });
+    const run = (script: string) =>
+      execute('bash', ['--norc', '-euo', 'pipefail', '-c', script], { cwd: bin, env });
+    if (code.startsWith('holdfast release'))
+      await run('holdfast run invoice:42 --prefix lock --at-least 1h -- true');
+    const ended = await run(code);
     expect(ended.stdout).not.toContain('undefined');
   },
   60_000,

@@ -1,6 +1,7 @@
 /**
- * Finds and pauses the BullMQ workers of an application. `@nestjs/bullmq` closes them only in the last
- * shutdown phase, so a drain would never run out of jobs.
+ * Finds and pauses the BullMQ workers of an application. `@nestjs/bullmq` closes them in a shutdown hook: its
+ * release 12 in the first phase, and older ones in the last. The drain comes before the hooks, so it would never
+ * run out of jobs.
  */
 import { isProxy } from 'node:util/types';
 
