@@ -125,7 +125,9 @@ describe('a rate', () => {
     expect(await startsOf('a')).toBeLessThanOrEqual(5 * Math.ceil((performance.now() - since) / 1_000));
   });
 
-  test('that all share starts five jobs in a second, also while earlier ones still run', async () => {
+  test('that all share starts five jobs in a second, also while earlier ones still run', {
+    tags: ['nightly'],
+  }, async () => {
     await using app = await start('run.js', './shared-rate.js');
     await app.add(['warm-up']);
     await app.reach({ active: 1 });
@@ -158,7 +160,7 @@ describe('a 429', () => {
     expect((await app.queue.getDelayed()).map(({ attemptsMade }) => attemptsMade)).toEqual(Array(21).fill(0));
   });
 
-  test('is repeated after Retry-After, and another error fails the job', async () => {
+  test('is repeated after Retry-After, and another error fails the job', { tags: ['nightly'] }, async () => {
     const times: number[] = [];
     using api = await startApi((tenant, response) => {
       if (tenant === 'broken') return void response.writeHead(500).end();
@@ -197,7 +199,7 @@ describe('strict order', () => {
     expect(await app.server.command('KEYS', 'inbox:*')).toEqual([]);
   });
 
-  test('sends a message again, with its id, if its worker was killed', async () => {
+  test('sends a message again, with its id, if its worker was killed', { tags: ['nightly'] }, async () => {
     const received: { id: string; text: string }[] = [];
     using api = await startApi((_, response, body) => {
       if (received.push(JSON.parse(body)) > 1) response.end();
@@ -294,7 +296,9 @@ test('the autoscaler follows the jobs that can run, and keeps a worker for parke
   expect(await workersNeeded()).toBe(20);
 });
 
-test('a sandbox runs under the limit, gets the signal, and exits with its worker', async () => {
+test('a sandbox runs under the limit, gets the signal, and exits with its worker', {
+  tags: ['nightly'],
+}, async () => {
   await using app = await start('run-sandbox.js');
   await app.add(['a', 'a', 'a', 'a']);
   await app.reach({ active: 2, delayed: 2 });
@@ -313,7 +317,9 @@ test('a sandbox runs under the limit, gets the signal, and exits with its worker
   await eventually(async () => !String(await clients()).includes('name=sandbox'));
 });
 
-test('locked inside a sandbox fails its job, and names the section with the right form', async () => {
+test('locked inside a sandbox fails its job, and names the section with the right form', {
+  tags: ['nightly'],
+}, async () => {
   await using app = await start('run-refused.js');
   await app.add(['a']);
   await app.reach({ failed: 1 });
@@ -338,7 +344,7 @@ test("a handler skips a scheduler's late iterations, and runs the later ones", {
   expect((await app.started()).length).toBeOneOf([2, 3, 4, 5, 6]);
 });
 
-test("unpark() promotes the parked jobs, and not the application's own", async () => {
+test("unpark() promotes the parked jobs, and not the application's own", { tags: ['nightly'] }, async () => {
   await using app = await start('run.js', './unlimited.js');
   const later = await app.queue.add('export', { tenant: 'later' }, { delay: 5_400_123 });
   // As after a failed attempt whose backoff has jitter.
