@@ -1,4 +1,7 @@
---! quorum-semaphore/slots
+-- Returns the greatest fence of all slots, or 0 if the field `top` is missing.
+local function topFence(node)
+  return (redis.call('hget', node.key, 'top') or 0) + 0
+end
 
 -- Whether a slot on this node has this token, in its lease or as its fence: see slots.lua.
 --
