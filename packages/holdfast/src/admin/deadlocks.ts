@@ -5,13 +5,15 @@
  * A lock is *stalled* if others wait for it, even its newest lease is a long hold (`health.ts`), and none of its
  * leases has missed a renewal, and so is about to expire. A cycle of processes that hold and wait for stalled
  * locks is only a suspicion, since a process may do both in unrelated tasks. The library's own detection
- * (`deadlock/`) is certain, but sees only calls that are known to be nested.
+ * (`deadlock/`) is certain, but sees only calls that are known to be nested. A wait on behalf of parked BullMQ
+ * jobs is known to be unrelated to the process's running jobs, so it is left out.
  */
 import { type Cycle, findCycles } from './cycles.ts';
 import { holdLimit, MIN_LONG_HOLD_MS } from './health.ts';
 import { HoldTimesReader } from './hold-times-reader.ts';
 import { nameOfKey } from './keyspace.ts';
 import { keysByProcess, type ListedLease, readParticipants } from './members.ts';
+import { ParkedJobs, parkingRecordKey } from './parked-jobs.ts';
 import { ProcessCache } from './process-cache.ts';
 import type { Sender } from './sender.ts';
 
@@ -67,12 +69,12 @@ export class DeadlockSearch {
   }
 
   private async stalled(locks: readonly QueuedLock[]): Promise<QueuedLock[]> {
-    const { processes, holdTimes, prefix } = this;
+    const { processes, holdTimes } = this;
     const keys = new Map(locks.flatMap(({ key, leases }) => leases.map(({ clientId }) => [clientId, key])));
     await processes.refresh(keys);
     const checks = locks.map(async (lock) => {
       const holders = lock.leases.map(({ clientId }) => clientId);
-      const namespace = processes.namespaceOf(holders[0] ?? '') ?? prefix;
+      const namespace = this.namespaceOf(holders[0] ?? '');
       const location = { clientPrefix: '', prefix: namespace, name: nameOfKey(lock.key, namespace) };
       const { limitMs } = holdLimit(await holdTimes.about(location, holders));
       return sinceGrantMs(lock) > limitMs ? [lock] : [];
@@ -89,15 +91,33 @@ export class DeadlockSearch {
     const participants = await readParticipants(this.sender, locks);
     const cardsOf = (ids: readonly string[]) => ids.map((id) => processes.infoOf(id));
     await processes.refresh(keysByProcess(participants));
+    const parkedBy = await this.parkedJobsOf(new Set(participants.flatMap(({ waiters }) => waiters)));
     const cycles = findCycles(
-      participants.map(({ name, holders, waiters }) => ({
+      participants.map(({ name, key, holders, waiters }) => ({
         name,
         holders: cardsOf(holders),
-        waiters: cardsOf(waiters),
+        waiters: cardsOf(
+          waiters.filter((id) => !parkedBy.get(id)?.queuesOf(nameOfKey(key, this.namespaceOf(id)))),
+        ),
       })),
     );
     this.last = { cycles, names, reuseUntil: startedAt + (performance.now() - startedAt) * REUSE_FACTOR };
     return cycles;
+  }
+
+  /** Reads the parking record of each of these processes. */
+  private async parkedJobsOf(clientIds: ReadonlySet<string>): Promise<Map<string, ParkedJobs>> {
+    const reads = [...clientIds].map(async (id) => {
+      const namespace = this.namespaceOf(id);
+      const key = parkingRecordKey(id, namespace);
+      const text = await this.sender.send({ name: 'GET', keys: [key] });
+      return [id, new ParkedJobs(new Map([[key, text?.toString()]]), namespace)] as const;
+    });
+    return new Map(await Promise.all(reads));
+  }
+
+  private namespaceOf(clientId: string): string {
+    return this.processes.namespaceOf(clientId) ?? this.prefix;
   }
 }
 

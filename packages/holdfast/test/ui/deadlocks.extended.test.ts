@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { hasBrowser } from '../../../testkit/src/browser.ts';
 import { summaryKey } from '../../src/admin/hold-summaries.ts';
+import { parkingRecordKey, parkingRecordOf } from '../../src/admin/parked-jobs.ts';
 import { holdLong, leaveWaiting, PATIENTLY, scenes } from './support/scene.ts';
 
 const CLI = fileURLToPath(new URL('../../../cli/bin/holdfast.js', import.meta.url));
@@ -41,6 +42,14 @@ describe.skipIf(!hasBrowser('suspected deadlocks'))('in a browser', () => {
     await one.semaphore('paused:1').setLimit(0);
     leaveWaiting(one.lock('paused:2').acquire());
     leaveWaiting(two.semaphore('paused:1', { limit: 1 }).acquire());
+    // Two BullMQ workers wait for each other's locks only on behalf of parked jobs.
+    await cross('jobs', async () => {
+      for (const name of ['jobs:1', 'jobs:2']) {
+        const { holder } = await crowd.inspect(name);
+        const record = parkingRecordOf(new Map([['export', ['jobs:*']]]));
+        await redis.set(parkingRecordKey(holder?.clientId ?? '', 'lock:'), record);
+      }
+    });
     // These holds usually take 17 minutes.
     await cross('slow', async () => {
       const { holder } = await crowd.inspect('slow:1');
