@@ -6,8 +6,6 @@ import { parseSync } from 'rolldown/utils';
 /**
  * @typedef {object} Declaration
  * @property {string} name
- * @property {string} text Without comments, private members and members marked as internal.
- * @property {(() => Declaration | undefined)[]} references
  * @property {{ statement: object, node: object }[]} syntax One entry per overload or merged declaration.
  * @property {Reader} reader
  */
@@ -16,7 +14,8 @@ import { parseSync } from 'rolldown/utils';
  * @typedef {object} Reader Answers questions about the syntax nodes of one file.
  * @property {(node: object) => boolean} isHidden Whether it is private, or marked as internal.
  * @property {(node: object) => string | undefined} commentOf Its doc comment, without the delimiters.
- * @property {(node: object) => Pick<Declaration, 'text' | 'references'>} read
+ * @property {(node: object) => { text: string, references: (() => Declaration | undefined)[] }} read
+ *   Its text, without comments and hidden members, and the types that it names.
  */
 
 /**
@@ -77,10 +76,7 @@ function readExports(file) {
 
   function declare(name, node, statement) {
     // Overloads and merged declarations share a name.
-    const declaration = locals.get(name)?.() ?? { name, text: '', references: [], syntax: [], reader };
-    const { text, references } = read(node);
-    declaration.text += `${text}\n`;
-    declaration.references.push(...references);
+    const declaration = locals.get(name)?.() ?? { name, syntax: [], reader };
     declaration.syntax.push({ statement, node });
     locals.set(name, () => declaration);
   }

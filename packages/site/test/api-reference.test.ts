@@ -107,6 +107,12 @@ test('the check fails once a comment has changed, and leaves the page alone', ()
   expect(page()).toContain('A mutex');
 });
 
+test('the check fails once a type has changed that is used but not exported', () => {
+  const { generate } = repository();
+  generate(DECLARATIONS);
+  expect(() => generate(DECLARATIONS.replace("'read'", "'write'"), '--check')).toThrow('a.md is out of date');
+});
+
 test('names each export or member that lacks a comment, an example or a page', () => {
   const bare = 'export declare class Lock { wait(): void }\nexport type Mode = 1;';
   expect(() => repository().generate(bare)).toThrow(
