@@ -17,6 +17,8 @@ export interface SiteData {
   readonly messages: Readonly<Record<string, readonly string[]>>;
   /** Other terms for a page or section, by its address. */
   readonly synonyms: Readonly<Record<string, readonly string[]>>;
+  /** Other words for a word of any heading. */
+  readonly alternatives: Readonly<Record<string, readonly string[]>>;
 }
 
 export async function buildSite(pages: ReadonlyMap<string, string>, data: SiteData): Promise<void> {

@@ -10,7 +10,7 @@ import { readMessages } from './messages.ts';
 import { manualSidebar, readSidebar } from './navigation.ts';
 import { readPages } from './pages.ts';
 import { serveSite } from './serve.ts';
-import { readSynonyms } from './synonyms.ts';
+import { readAlternatives, readSynonyms } from './synonyms.ts';
 import { installTools, ROOT } from './tools.ts';
 
 const OPTIONS = {
@@ -40,9 +40,12 @@ async function build(outDir: string, base: string, steps: readonly string[]): Pr
   const api = readSidebar(pages.get(API_INDEX) ?? '', targets, API_INDEX).flatMap(({ items }) => items);
   const sidebar = [...manualSidebar(pages, targets), { text: 'API', items: api, collapsed: true }];
   console.error(`Building ${pages.size} pages…`);
-  const messages = readMessages(ROOT);
-  const synonyms = readSynonyms(ROOT, targets);
-  await buildSite(pages, { version, outDir, base, sidebar, lab: LAB_PAGES, targets, messages, synonyms });
+  const terms = {
+    messages: readMessages(ROOT),
+    synonyms: readSynonyms(ROOT, targets),
+    alternatives: readAlternatives(ROOT),
+  };
+  await buildSite(pages, { version, outDir, base, sidebar, lab: LAB_PAGES, targets, ...terms });
   console.error(`Running the lab (steps: ${steps})…`);
   await writeLabPages(outDir, steps);
   const dead = deadLinks(outDir, base);

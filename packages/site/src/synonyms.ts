@@ -5,11 +5,14 @@ import { type LinkTargets, resolveLink } from './links.ts';
 
 const FILE = 'packages/site/synonyms.md';
 const ENTRY = /^- \[.+?\]\((.+?)\): (.+)/;
+const WORD_ENTRY = /^- `(\w+)`: (.+)/;
+
+const linesOf = (root: string): string[] => readFileSync(join(root, FILE), 'utf8').match(/^- .*/gm) ?? [];
 
 /** The synonyms by their address on the site, such as `/docs/start/locks.html` or `/docs/api/#entries`. */
 export function readSynonyms(root: string, targets: LinkTargets): Record<string, string[]> {
   const synonyms = new Map<string, string[]>();
-  for (const line of readFileSync(join(root, FILE), 'utf8').match(/^- .*/gm) ?? []) {
+  for (const line of linesOf(root).filter((one) => !WORD_ENTRY.test(one))) {
     const [, link = '', list] = ENTRY.exec(line) ?? [];
     const address = resolveLink(link, FILE, targets);
     if (!list || !address?.startsWith('/'))
@@ -17,4 +20,14 @@ export function readSynonyms(root: string, targets: LinkTargets): Record<string,
     synonyms.getOrInsert(address.replace('/index.html', '/'), []).push(...list.split(', '));
   }
   return Object.fromEntries(synonyms);
+}
+
+/** The alternatives by the word that the manual's headings use, such as `twice`. */
+export function readAlternatives(root: string): Record<string, string[]> {
+  const alternatives = new Map<string, string[]>();
+  for (const line of linesOf(root)) {
+    const [, word, list] = WORD_ENTRY.exec(line) ?? [];
+    if (word && list) alternatives.getOrInsert(word, []).push(...list.split(', '));
+  }
+  return Object.fromEntries(alternatives);
 }

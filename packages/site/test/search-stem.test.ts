@@ -11,6 +11,10 @@ test.each([
   expect(new Set(forms.split(' ').map((word) => stem(word))).size).toBe(1);
 });
 
+test('each word of a longer term loses its ending', () => {
+  expect(stem('&locks expired')).toBe(stem('&lock expires'));
+});
+
 test.each(['ping', 'string', 'red', '#MOVED', '#LOADING', 'HOLDFAST_CLOSED'])(
   '%s keeps its ending',
   (word) => {

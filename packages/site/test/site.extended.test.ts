@@ -99,6 +99,7 @@ test('renders placeholders, braces and links without a target as text', {
     targets,
     messages: {},
     synonyms: {},
+    alternatives: {},
   });
   const html = readFileSync(join(out, 'index.html'), 'utf8');
   for (const text of [
@@ -179,6 +180,17 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     ]) {
       await visit(`${page}.html`);
       expect(await tab.evaluate(cutOff), page).toEqual([]);
+    }
+  });
+
+  test("at 1280 px, an error's or warning's code leaves two thirds of its table to the text", async () => {
+    const { tab, visit } = await open(1280, 'light');
+    await visit('docs/reference/errors.html');
+    for (const code of ['HOLDFAST_CLOSED', 'HOLDFAST_POLLING']) {
+      const row = tab.locator(`#${code}`);
+      const [cell, whole] = [await row.locator('td').first().boundingBox(), await row.boundingBox()];
+      expect.soft(Number(cell?.width) / Number(whole?.width), code).toBeLessThan(1 / 3);
+      expect(await row.locator('code').first().innerText()).toBe(code);
     }
   });
 
@@ -327,6 +339,40 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
       expect(await tab.locator(':focus').getAttribute('href')).toBe(`#${id}`);
     },
   );
+
+  describe('Enter opens the first result of what has been typed, although the list', () => {
+    /** Enters the query and presses Enter in one task, so that no search can run between them. */
+    async function enterAtOnce(tab: Page, query: string): Promise<void> {
+      await tab.getByRole('searchbox').evaluate((input, value) => {
+        Object.assign(input, { value }).dispatchEvent(new Event('input', { bubbles: true }));
+        input.dispatchEvent(Object.assign(new Event('keydown', { bubbles: true }), { key: 'Enter' }));
+      }, query);
+    }
+
+    async function openedAnchor(tab: Page): Promise<string> {
+      await tab.waitForURL(/#./);
+      return new URL(tab.url()).hash;
+    }
+
+    test('still shows the previous search', async () => {
+      const { tab } = await open(1280, 'light');
+      await tab.keyboard.press('/');
+      await tab.getByRole('searchbox').fill('webhook');
+      await tab.locator('a.result.selected').waitFor();
+      await enterAtOnce(tab, 'HOLDFAST_POLLING');
+      expect(await openedAnchor(tab)).toBe('#HOLDFAST_POLLING');
+    });
+
+    test('is empty until the index has loaded', async () => {
+      const { tab } = await open(1280, 'light');
+      const entered = Promise.withResolvers<void>();
+      await tab.route(/localSearchIndex/, (route) => entered.promise.then(() => route.continue()));
+      await tab.keyboard.press('/');
+      await enterAtOnce(tab, 'HOLDFAST_POLLING');
+      entered.resolve();
+      expect(await openedAnchor(tab)).toBe('#HOLDFAST_POLLING');
+    });
+  });
 
   test('a cancelled search returns the focus to where it was', async () => {
     const { tab } = await open(1280, 'light');
@@ -535,6 +581,20 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
     for (const code of codes)
       for (const query of [code, code.replace(/^\w*HOLDFAST_/, '')])
         expect.soft((await search(query))[0], query).toBe(`${site.url}docs/reference/errors.html#${code}`);
+  });
+
+  test("a search for an error's class finds its row first, and then the class", async () => {
+    const page = readFileSync(join(ROOT, 'docs/reference/errors.md'), 'utf8');
+    const rows = [...page.matchAll(/^\| `(HOLDFAST_\w+)` \(`(\w+)`\)/gm)];
+    expect(rows.length).toBeGreaterThan(10);
+    const search = await openSearch();
+    for (const [, code, name = ''] of rows)
+      expect
+        .soft((await search(name)).slice(0, 2), name)
+        .toEqual([
+          `${site.url}docs/reference/errors.html#${code}`,
+          `${site.url}docs/api/errors.html#${name.toLowerCase()}`,
+        ]);
   });
 
   test('a search for any option of the manual finds its row first', async () => {

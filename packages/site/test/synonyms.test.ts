@@ -3,14 +3,21 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryFolder } from '../../testkit/src/index.ts';
 import { readPages } from '../src/pages.ts';
-import { readSynonyms } from '../src/synonyms.ts';
+import { readAlternatives, readSynonyms } from '../src/synonyms.ts';
 import { ROOT } from '../src/tools.ts';
 
-function synonymsIn(...lines: string[]) {
+function rootWith(...lines: string[]): string {
   const root = temporaryFolder();
   mkdirSync(join(root, 'packages/site'), { recursive: true });
   writeFileSync(join(root, 'packages/site/synonyms.md'), lines.join('\n'));
-  return readSynonyms(root, { pages: ['docs/a.md', 'docs/README.md'], repository: 'https://example.com' });
+  return root;
+}
+
+function synonymsIn(...lines: string[]) {
+  return readSynonyms(rootWith(...lines), {
+    pages: ['docs/a.md', 'docs/README.md'],
+    repository: 'https://example.com',
+  });
 }
 
 test('a synonym belongs to the address that its page or section has in the index', () => {
@@ -22,6 +29,12 @@ test('a synonym belongs to the address that its page or section has in the index
       '- [Index](../../docs/README.md): four',
     ),
   ).toEqual({ '/docs/a.html#b': ['one', 'two words', 'three'], '/docs/': ['four'] });
+});
+
+test('a line that begins with a word lists its alternatives, and belongs to no page', () => {
+  const lines = ['- `job`: task, chore', '- [A](../../docs/a.md): one'];
+  expect(readAlternatives(rootWith(...lines))).toEqual({ job: ['task', 'chore'] });
+  expect(synonymsIn(...lines)).toEqual({ '/docs/a.html': ['one'] });
 });
 
 test.each(['- [A](../../docs/a.md) without a colon', '- [Gone](../../docs/gone.md): one'])(

@@ -76,13 +76,21 @@ export function unbrokenFigures(md: MarkdownRenderer): void {
   });
 }
 
-/** Lets a link point at the row of an error or warning, as in `errors.html#HOLDFAST_POLLING`. */
+/**
+ * Lets a link point at the row of an error or warning, as in `errors.html#HOLDFAST_POLLING`. The code may
+ * wrap after its prefix, since the longest one would otherwise widen the whole column.
+ */
 export function anchorCodes(md: MarkdownRenderer): void {
+  md.renderer.rules.row_code = (tokens, i) =>
+    `<code>${tokens[i]?.content.replace('HOLDFAST_', '$&<wbr>')}</code>`;
   md.core.ruler.after('inline', 'anchor-codes', ({ tokens }) => {
     for (const [i, token] of tokens.entries()) {
       if (token.type !== 'tr_open') continue;
       const code = /^`(\w*HOLDFAST_\w+)`/.exec(tokens[i + 2]?.content ?? '')?.[1];
-      if (code) token.attrSet('id', code);
+      const first = tokens[i + 2]?.children?.[0];
+      if (!code || !first) continue;
+      token.attrSet('id', code);
+      first.type = 'row_code';
     }
   });
 }

@@ -7,6 +7,7 @@ import { keepFocus } from './focus.ts';
 import { dropMalformedAnchor } from './link-target.ts';
 import { MermaidDiagram } from './mermaid-diagram.ts';
 import { NotFound } from './not-found.ts';
+import { deferEarlyEnter } from './search-enter.ts';
 
 export default {
   extends: DefaultTheme,
@@ -17,6 +18,7 @@ export default {
     dropMalformedAnchor();
     addEventListener('popstate', dropMalformedAnchor);
     keepFocus(router);
+    deferEarlyEnter();
     // The search box would cut a pasted error off after 64 characters.
     addEventListener('focusin', () =>
       document.getElementById('localsearch-input')?.removeAttribute('maxlength'),
