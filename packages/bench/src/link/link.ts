@@ -15,6 +15,15 @@ export const delayFor = (roundTripMs: number): number => Math.max(0, roundTripMs
 
 const DELAY_MS = delayFor(2);
 
+/** Each chunk of data takes a random time between these bounds, in each direction. */
+export interface UnevenDelay {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/** A number is a fixed delay for the whole round trip, in ms. */
+export type Delay = number | UnevenDelay;
+
 /** Asks for the proxy's CPU time if it has no route. */
 export interface Job {
   readonly route?: Route;
@@ -22,7 +31,7 @@ export interface Job {
 
 export interface Route {
   readonly port: number;
-  readonly delayMs: number;
+  readonly delay: Delay;
 }
 
 export interface Link extends AsyncDisposable {
@@ -37,11 +46,11 @@ export interface DelayProxy extends AsyncDisposable {
 }
 
 /** Starts a proxy in a process of its own. */
-export function startProxy(delayMs = DELAY_MS): DelayProxy {
+export function startProxy(delay: Delay = DELAY_MS): DelayProxy {
   const proxy = new Pool<object, Job, number>('link/proxy-worker.js', [{}]);
   return {
     async portsTo(port) {
-      const [lan] = await proxy.run({ route: { port, delayMs } });
+      const [lan] = await proxy.run({ route: { port, delay } });
       return { loopback: port, lan };
     },
     cpuUs: async () => (await proxy.run({}))[0],
@@ -50,7 +59,7 @@ export function startProxy(delayMs = DELAY_MS): DelayProxy {
 }
 
 /** Starts a proxy for the server on that port of 127.0.0.1. */
-export async function startLink(port: number, delayMs = DELAY_MS): Promise<Link> {
-  const proxy = startProxy(delayMs);
+export async function startLink(port: number, delay?: Delay): Promise<Link> {
+  const proxy = startProxy(delay);
   return { ports: await proxy.portsTo(port), [Symbol.asyncDispose]: () => proxy[Symbol.asyncDispose]() };
 }

@@ -2,13 +2,18 @@
  * A thread that replies at the time it is given. `setTimeout` counts whole milliseconds, and spinning would
  * take a core from the benchmark.
  */
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 import { nowMs } from '../clock.ts';
 
-const cell = new Int32Array(new SharedArrayBuffer(4));
+export interface Alarm {
+  readonly serial: number;
+  readonly dueAt: number;
+}
 
-parentPort?.on('message', (dueAt: number) => {
-  Atomics.wait(cell, 0, 0, dueAt - nowMs());
-  parentPort?.postMessage(0);
+/** The serial number of the latest alarm. A new one cancels the wait for the one before. */
+const latest = workerData as Int32Array;
+
+parentPort?.on('message', ({ serial, dueAt }: Alarm) => {
+  if (Atomics.wait(latest, 0, serial, dueAt - nowMs()) === 'timed-out') parentPort?.postMessage(0);
 });
 parentPort?.postMessage(0);
