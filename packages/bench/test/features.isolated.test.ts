@@ -2,10 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
 import { CASES } from '../src/parts/features/cases/index.ts';
+import { MANY_HELD } from '../src/parts/features/cases/many-held.ts';
 import { onOneCore } from '../src/parts/features/one-core.ts';
 
 test('each case has a name of its own, by which its worker finds it', () => {
-  expect(new Set(CASES.map(({ name }) => name)).size).toBe(CASES.length);
+  const names = [...CASES, ...MANY_HELD].map(({ name }) => name);
+  expect(new Set(names).size).toBe(names.length);
 });
 
 const hasTaskset = spawnSync('taskset', ['--version']).status === 0;

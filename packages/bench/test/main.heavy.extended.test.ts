@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { downloadEnv } from '../../testkit/src/index.ts';
 import { CASES } from '../src/parts/features/cases/index.ts';
+import { MANY_HELD } from '../src/parts/features/cases/many-held.ts';
 import { PART_IDS } from '../src/parts/index.ts';
 import type { Result } from '../src/run.ts';
 
@@ -49,8 +50,8 @@ test('a quick run covers every part, library and target', {
     'script',
   ])
     expect(measured).toContain(id);
-  expect(CASES.filter(({ name }) => !measured.has(name))).toEqual([]);
-  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(20);
+  expect([...CASES, ...MANY_HELD].filter(({ name }) => !measured.has(name))).toEqual([]);
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(27);
   expect(stderr).toContain('market: round 1 of 3 …');
 });
 

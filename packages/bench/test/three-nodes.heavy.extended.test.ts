@@ -1,6 +1,6 @@
 // @module-tag nightly
 import { expect, test } from 'vitest';
-import { threeNodes } from '../src/parts/three-nodes.ts';
+import { threeNodes } from '../src/parts/three-nodes/three-nodes.ts';
 import { fillPage } from '../src/report/page.ts';
 import { runParts } from '../src/run.ts';
 

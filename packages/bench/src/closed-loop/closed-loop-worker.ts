@@ -3,6 +3,7 @@
  * is up.
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { seededRandom } from '@holdfast/testkit';
 import { recordUnhandled, unhandled } from '../bounded.ts';
 import { connect } from '../clients.ts';
 import { nowMs } from '../clock.ts';
@@ -13,8 +14,8 @@ import { assignment } from '../serve.ts';
 import type { Assignment, Finished } from './closed-loop.ts';
 import type { Turn } from './turn.ts';
 
-const { ports, contender, name, index, workers, holdMs, ttlMs, kind, limit, weights, warmUpApart } =
-  assignment<Assignment>();
+const { ports, contender, name, index, ...loop } = assignment<Assignment>();
+const { workers, holdMs, meanPauseMs, ttlMs, kind, limit, weights, warmUpApart } = loop;
 const sent = countSent();
 recordUnhandled();
 let lastFailure: string | undefined;
@@ -47,12 +48,16 @@ async function required<T>(opened: Promise<T> | undefined): Promise<T> {
 async function worker({ acquire }: Weighted, serial: number, turns: Turn[]): Promise<never> {
   const permits = weights?.[serial % weights.length] ?? 1;
   while (warmUpApart && nowMs() < holdsFrom) await (await acquire(`${name}:${serial}`, permits))();
+  const random = seededRandom(serial);
+  const exponential = (mean: number): number => -mean * Math.log(1 - random());
   for (;;) {
+    if (meanPauseMs !== undefined) await sleep(exponential(meanPauseMs));
+    const workMs = meanPauseMs === undefined ? holdMs : exponential(holdMs);
     const turn: Turn = { requestedAt: nowMs(), permits, failedAt: [] };
     turns.push(turn);
     const release = await acquireWithRetry(() => acquire(name, permits), turn);
     turn.acquiredAt = nowMs();
-    if (holdMs > 0 && turn.acquiredAt >= holdsFrom) await sleep(holdMs);
+    if (holdMs > 0 && turn.acquiredAt >= holdsFrom) await sleep(workMs);
     turn.releasedAt = nowMs();
     await release().catch((error: unknown) => {
       turn.releaseFailed = true;

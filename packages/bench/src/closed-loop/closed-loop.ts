@@ -14,6 +14,11 @@ export interface ClosedLoop {
   /** In each process. */
   readonly workers: number;
   readonly holdMs: number;
+  /**
+   * The mean time for which a worker pauses before each turn. With it, pauses and holds are exponentially
+   * distributed, so that many workers resemble callers who arrive independently.
+   */
+  readonly meanPauseMs?: number;
   /** Unmeasured time in which connections open, scripts load and V8 compiles. */
   readonly warmUpMs: number;
   /**

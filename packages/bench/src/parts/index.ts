@@ -4,6 +4,7 @@ import { bullmqLongQueue } from './bullmq/long-queue.ts';
 import { bullmqWaiting } from './bullmq/waiting.ts';
 import { busySemaphore } from './busy-semaphore/busy-semaphore.ts';
 import { features } from './features/features.ts';
+import { manyHeld } from './features/many-held.ts';
 import { freeze } from './freeze/freeze.ts';
 import { frozenNode } from './freeze/frozen-node.ts';
 import { restart } from './freeze/restart.ts';
@@ -15,7 +16,8 @@ import { quorum } from './quorum.ts';
 import { recovery } from './recovery.ts';
 import { semaphore } from './semaphore.ts';
 import { singleFlight } from './single-flight.ts';
-import { threeNodes } from './three-nodes.ts';
+import { threeNodes } from './three-nodes/three-nodes.ts';
+import { unevenLink } from './three-nodes/uneven-link.ts';
 import { tightLoop } from './tight-loop.ts';
 import { otherClients, uncontended } from './uncontended.ts';
 import { weight } from './weight.ts';
@@ -26,6 +28,7 @@ export const defaultParts: readonly Part[] = [uncontended, overload, busySemapho
 export const parts: readonly Part[] = [
   ...defaultParts,
   features,
+  manyHeld,
   freeze,
   restart,
   frozenNode,
@@ -39,6 +42,7 @@ export const parts: readonly Part[] = [
   semaphore,
   quorum,
   threeNodes,
+  unevenLink,
   bullmqBacklog,
   bullmqLongQueue,
   bullmqWaiting,

@@ -14,7 +14,15 @@ const tablesOf = (results: readonly Result[]): Table[] =>
   results.flatMap(({ parts }) => parts.flatMap(({ tables }) => tables));
 
 /** The blocks of these parts name their own setup. */
-const STANDALONE = ['frozen-node', 'features', 'bullmq', 'bullmq-long', 'bullmq-waiting'];
+const STANDALONE = [
+  'frozen-node',
+  'features',
+  'many-held',
+  'uneven-link',
+  'bullmq',
+  'bullmq-long',
+  'bullmq-waiting',
+];
 const has = ({ parts }: Result, ...ids: string[]): boolean => parts.some(({ id }) => ids.includes(id));
 
 const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> = {
@@ -23,10 +31,20 @@ const BLOCKS: Readonly<Record<string, (results: readonly Result[]) => string>> =
   restart: (results) => restartBlock(tablesOf(results)),
   'frozen-node': (results) => standalone(results.filter((result) => has(result, 'frozen-node'))),
   features: (results) => features(results.filter((result) => has(result, 'features'))),
+  'many-held': (results) =>
+    singleRun(
+      results.filter((result) => has(result, 'many-held')),
+      ['clientRatio', 'serverRatio'],
+    ),
   quorum,
+  'uneven-link': (results) => standalone(results.filter((result) => has(result, 'uneven-link'))),
   bullmq: (results) => singleRun(results.filter((result) => has(result, 'bullmq'))),
   'bullmq-long': (results) => singleRun(results.filter((result) => has(result, 'bullmq-long'))),
-  'bullmq-waiting': (results) => singleRun(results.filter((result) => has(result, 'bullmq-waiting'))),
+  'bullmq-waiting': (results) =>
+    singleRun(
+      results.filter((result) => has(result, 'bullmq-waiting')),
+      ['commands', 'kilobytes', 'started'],
+    ),
   machine: (results) => machine(results.filter((result) => !has(result, ...STANDALONE))),
 };
 
@@ -64,12 +82,16 @@ function standalone(results: readonly Result[]): string {
   return [figures, remarksOf(rows), legendOf(cells), machine(results)].filter(Boolean).join('\n\n');
 }
 
-/** A table without a control run, whose rows are cases. Empty if the part has not been saved. */
-function singleRun(results: readonly Result[]): string {
+/**
+ * A table without a control run, whose rows are cases. Empty if the part has not been saved.
+ * @param only the ids of the columns to show; the others are left to the full report
+ */
+function singleRun(results: readonly Result[], only?: readonly string[]): string {
   const [table] = tablesOf(results);
   if (table === undefined) return '';
-  const cells = table.rows.map((row) => [row.label, ...table.columns.map((one) => figureText(row, one))]);
-  return `${markdownTable(['case', ...table.columns.map(({ label }) => label)], cells)}\n\n${machine(results)}`;
+  const columns = table.columns.filter(({ id }) => only?.includes(id) ?? true);
+  const cells = table.rows.map((row) => [row.label, ...columns.map((one) => figureText(row, one))]);
+  return `${markdownTable(['case', ...columns.map(({ label }) => label)], cells)}\n\n${machine(results)}`;
 }
 
 /** Leaves the peers' own times to the full report. Empty if the part has not been saved. */

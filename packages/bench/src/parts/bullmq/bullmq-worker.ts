@@ -20,6 +20,8 @@ export interface Data {
   readonly total?: number | undefined;
   readonly workMs: number;
   readonly addedAt: number;
+  /** Only makes the job large. */
+  readonly padding?: string;
 }
 
 export interface Run extends Data {

@@ -3,6 +3,7 @@ import { cpuUs } from '../../clock.ts';
 import { assignment, serve } from '../../serve.ts';
 import type { Call, Setup, Spent, Workload } from './case.ts';
 import { CASES } from './cases/index.ts';
+import { MANY_HELD } from './cases/many-held.ts';
 import { times } from './sides.ts';
 
 export interface Assignment extends Setup {
@@ -36,7 +37,7 @@ function serveRounds(workload: Workload): void {
 }
 
 const { name, role, ...setup } = assignment<Assignment>();
-const chosen = CASES.find((one) => one.name === name);
+const chosen = [...CASES, ...MANY_HELD].find((one) => one.name === name);
 if (chosen === undefined) throw new Error(`unknown case ${name}`);
 if (role === 'seed') serve(async () => void (await chosen.seed?.(setup)));
 else {

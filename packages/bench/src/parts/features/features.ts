@@ -1,12 +1,12 @@
 /** The CPU time of every feature through every interface, beside its nearest peer or a baseline. */
 import { messageOf } from '../../libraries/contender.ts';
-import { type Column, type Part, type Row, rowOf } from '../../part.ts';
+import { type Column, type Part, type Row, rowOf, type Settings } from '../../part.ts';
 import type { Case } from './case.ts';
 import { CASES } from './cases/index.ts';
 import { measure } from './measure.ts';
 import { onOneCore } from './one-core.ts';
 
-const COLUMNS: readonly Column[] = [
+export const COLUMNS: readonly Column[] = [
   { id: 'clientUs', label: 'client, µs', digits: 0, better: 'less' },
   { id: 'peerClientUs', label: 'peer, µs', digits: 0 },
   { id: 'clientRatio', label: '/ peer', digits: 2, better: 'less' },
@@ -26,17 +26,21 @@ const failedRow = ({ name, peer }: Case, error: unknown): Row => ({
   peer,
 });
 
+export async function measureAll(cases: readonly Case[], { quick, progress }: Settings): Promise<Row[]> {
+  using _pinned = onOneCore();
+  const rows: Row[] = [];
+  for (const one of cases) {
+    progress(`${rows.length + 1} of ${cases.length}, ${one.name}`);
+    rows.push(await measure(one, quick).catch((error: unknown) => failedRow(one, error)));
+  }
+  return rows;
+}
+
 export const features: Part = {
   id: 'features',
   what: 'the CPU time of every feature through every interface, beside its peer',
-  async run({ quick, progress, cases = [] }) {
-    using _pinned = onOneCore();
-    const chosen = casesMatching(cases);
-    const rows: Row[] = [];
-    for (const one of chosen) {
-      progress(`${rows.length + 1} of ${chosen.length}, ${one.name}`);
-      rows.push(await measure(one, quick).catch((error: unknown) => failedRow(one, error)));
-    }
+  async run(settings) {
+    const rows = await measureAll(casesMatching(settings.cases ?? []), settings);
     return [{ id: 'features', title: 'CPU time per call', columns: COLUMNS, rows, aims: [], notes: [] }];
   },
 };

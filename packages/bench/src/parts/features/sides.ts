@@ -24,6 +24,9 @@ export const times = <T>(count: number, make: (index: number) => T): T[] =>
 export const ioredis = async ({ port }: Pick<Setup, 'port'>): Promise<Redis> =>
   ioredisOf(await connect('ioredis6', port));
 
+export const nodes = ({ ports }: Setup): Promise<Redis[]> =>
+  Promise.all(ports.map((port) => ioredis({ port })));
+
 type Made = Call | Workload | Promise<Call | Workload>;
 
 export async function holdfastOn(client: unknown): Promise<Holdfast> {
@@ -44,6 +47,11 @@ export function withRedisSemaphore(
 ): Side {
   return async (setup) => make(await import('redis-semaphore'), await open(setup), setup);
 }
+
+export const overQuorum =
+  (make: (library: typeof RedisSemaphore, all: Redis[]) => Made): Side =>
+  async (setup) =>
+    make(await import('redis-semaphore'), await nodes(setup));
 
 /** A lock or semaphore of redis-semaphore, or of its drop-in. */
 export interface Hold {

@@ -4,14 +4,15 @@ import type { Redis } from 'ioredis';
 import { connect } from '../../../clients.ts';
 import { RELEASE } from '../../../libraries/baseline.ts';
 import { TTL_MS } from '../../../libraries/contender.ts';
-import type { Call, Case, Setup, Side } from '../case.ts';
+import type { Case, Setup, Side } from '../case.ts';
 import {
   freeLock,
   freeMutex,
-  ioredis,
   LIMIT,
   newName,
+  nodes,
   noWork,
+  overQuorum,
   REDIS_SEMAPHORE,
   under,
   withHoldfast,
@@ -39,8 +40,6 @@ async function cluster({ port }: Setup): Promise<Redis> {
   return client as unknown as Redis;
 }
 
-const nodes = ({ ports }: Setup): Promise<Redis[]> => Promise.all(ports.map((port) => ioredis({ port })));
-
 /** redis-semaphore supports only ioredis. */
 function bareLock<Client>(
   open: (setup: Setup) => Promise<Client>,
@@ -56,11 +55,6 @@ function bareLock<Client>(
     };
   };
 }
-
-const overQuorum =
-  (make: (library: typeof import('redis-semaphore'), all: Redis[]) => Call): Side =>
-  async (setup) =>
-    make(await import('redis-semaphore'), await nodes(setup));
 
 const CLUSTER: Case = {
   name: 'Cluster, lock',
