@@ -51,7 +51,7 @@ test('a quick run covers every part, library and target', {
   ])
     expect(measured).toContain(id);
   expect([...CASES, ...MANY_HELD].filter(({ name }) => !measured.has(name))).toEqual([]);
-  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(27);
+  expect(tables.flatMap(({ aims }) => aims)).toHaveLength(29);
   expect(stderr).toContain('market: round 1 of 3 …');
 });
 
