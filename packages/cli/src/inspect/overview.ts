@@ -8,12 +8,15 @@ import { Failure, toFailure, unavailable } from '../format/failure.ts';
 import { redact } from '../format/redact.ts';
 import { type QueuedLock, queueKeyAt } from '../internal.ts';
 import { type Entry, hasMissedRenewal, INSPECT, isIdle, lookUp, placeholderEntry } from './entry.ts';
+import { listWithParkedIn, readParkedJobs } from './parked.ts';
 import { type Bounds, type Found, kindOf, type Scan, scanLocks } from './scan.ts';
 
 export interface Overview extends Omit<Scan, 'found'> {
   readonly entries: readonly Entry[];
   /** The entries that have waiters, as the search for deadlocks takes them. */
   readonly queued?: readonly QueuedLock[];
+  /** The BullMQ queues that may have parked jobs for the names that were searched for. */
+  readonly parkedIn?: readonly string[] | undefined;
   /** How many entries the time limit left unread. */
   readonly unread?: number;
   /** One for each entry whose inspection failed. */
@@ -58,6 +61,7 @@ export async function scanServers(
     cut: scans.find(({ cut }) => cut !== undefined)?.cut,
     denied: scans.reduce((sum, { denied }) => sum + denied, 0),
     prefixes: [...new Set(scans.flatMap(({ prefixes = [] }) => prefixes))].sort(),
+    parkingRecords: scans.flatMap(({ parkingRecords = [] }) => parkingRecords),
     unreachable: unreachable.length > 0 ? unreachable : undefined,
   };
 }
@@ -80,7 +84,10 @@ export function deniedText(denied: number): string {
 
 export async function overview(session: AdminSession, pattern: string, bounds: Bounds): Promise<Overview> {
   const deadline = performance.now() + bounds.withinMs;
-  return await inspectAll(session, await findAll(session, pattern, bounds), deadline);
+  const seen = await inspectAll(session, await findAll(session, pattern, bounds), deadline);
+  // A narrower pattern has not matched the parking records. They get a scan too, unless the first was cut short.
+  const scanned = pattern === '*' || seen.cut !== undefined ? seen : undefined;
+  return listWithParkedIn(seen, await readParkedJobs(session, seen.entries, scanned), pattern);
 }
 
 /** The entries are sorted by `urgency`, and then by name. `--json` prints them in this order. */
@@ -156,6 +163,7 @@ async function inspectEntry(
         key,
         queues: used.map((location) => queueKeyAt(location, state.kind, '')),
         waiting: state.queueLength,
+        limit: state.limit,
         leases: state.holders.map(({ holder, heldForMs = 0, renewal }) => ({
           ...holder,
           heldForMs,
