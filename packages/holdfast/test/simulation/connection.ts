@@ -98,6 +98,8 @@ export class Connection implements Client {
   hidesDrops = false;
   drops = 0;
   reconnects = 0;
+  /** In a pool, returns after how many ms a call of this script arrives, and when each further copy of it does. */
+  arrivalsOf: ((script: string | undefined) => readonly number[] | undefined) | undefined;
   readonly subscribers: SubscriberConnection[] = [];
   private deafUntil = 0;
   private readonly line: Line;
@@ -219,7 +221,8 @@ export class Connection implements Client {
     const { time, serve = (now) => now() } = this.network;
     if (this.dropping === 'commands') return;
     const args = [...head, ...keys, ...tail];
-    const heldUpMs = Math.max(this.network.holdUpMs?.() ?? 0, this.heldUpMsOf(tail));
+    const [lateMs = 0, ...copies] = this.arrivalsOf?.(SCRIPTS.get(args[0])) ?? [];
+    const heldUpMs = Math.max(this.network.holdUpMs?.() ?? 0, this.heldUpMsOf(tail), lateMs);
     const { reconnects } = this;
     const server = this.routes.client;
     const run = (refusal?: Error) => {
@@ -239,6 +242,11 @@ export class Connection implements Client {
       if (refusing !== undefined && time.now < refusing.until) run(refusing.error);
       else serve(run, sent.command);
     };
+    for (const ms of copies)
+      time.at(time.now + ms, 'arrival', undefined, () => {
+        this.network.log(() => `${server.runId} (a copy) ${formatCommand(name, args)}`);
+        this.answer(server, name, args);
+      });
     if (heldUpMs === 0) {
       this.line.toServer(arrive);
       return;

@@ -144,8 +144,9 @@ function* leasesIn(server: ModelServer, name: string): Iterable<[holder: string,
   if (typeof value === 'string') yield [withoutToken(value), endsMs + ROUNDING_MS];
   else if (value instanceof Map) {
     for (const [slot, text] of value) {
-      const [, holderId, endsUs] = /^(\S+):\d+ (\d+)$/.exec(text) ?? [];
-      if (holderId !== undefined) yield [`${holderId} ${slot}`, Number(endsUs) / 1000];
+      const [, holderId, token, endsUs] = /^(\S+):(\d+) (\d+)$/.exec(text) ?? [];
+      const owner = token === '0' ? `reserved for ${holderId}` : holderId;
+      if (owner !== undefined) yield [`${owner} ${slot}`, Number(endsUs) / 1000];
     }
   } else {
     const reply = server.call('ZRANGE', name, '0', '-1', 'WITHSCORES') as string[];

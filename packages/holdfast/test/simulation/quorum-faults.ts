@@ -282,11 +282,42 @@ class CutsInTurn extends QuorumFault {
   }
 }
 
+/**
+ * Releases cross, so that the waiters move stray votes. Those moves are late, are overtaken by their waiter's later
+ * requests, and run again. Votes are late too, which leaves leases with a bare majority, and the limit may fall.
+ */
+class LateMoves extends QuorumFault {
+  static override readonly needsPools = true;
+
+  override begin(): void {
+    const { processes, random, busyMs, setLimit } = this.stage;
+    for (const connection of processes.flatMap(({ connections }) => connections))
+      connection.arrivalsOf = (script) => (this.isActive ? this.arrivalsOf(script) : undefined);
+    if (random() < 0.3) this.at(this.between(0.3, 1) * busyMs, () => setLimit(3));
+  }
+
+  /** Short holds end close together. Some last until their renewal. */
+  override workMs(): number {
+    const { random, ttlMs } = this.stage;
+    return random() < 0.03 ? this.between(0.3, 0.6) * ttlMs : this.between(30, 60);
+  }
+
+  private arrivalsOf(script: string | undefined): readonly number[] | undefined {
+    const { random } = this.stage;
+    if (script === 'slotsRelease') return [random() * 40];
+    if (script === 'slotsVote') return [random() < 0.3 ? random() * 60 : 0];
+    if (script !== 'slotsMove') return undefined;
+    const copies = Array.from({ length: 10 }, () => random() * 300);
+    return [random() < 0.5 ? random() * 100 : 0, ...copies];
+  }
+}
+
 export const QUORUM_FAULTS = {
   'subscribers are led to other nodes': MisroutedSubscribers,
   'clients are led to other nodes': MisroutedClients,
   'releases are late on different nodes': LateReleases,
   'links are cut in turn while the limit falls': CutsInTurn,
+  'moves are late, repeated and overtaken': LateMoves,
 };
 
 export type QuorumFaultName = keyof typeof QUORUM_FAULTS;

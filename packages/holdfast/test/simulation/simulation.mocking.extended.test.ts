@@ -120,6 +120,8 @@ const COSTLY: readonly string[] = [
   'semaphore that is adopted over three servers',
 ];
 
+const LATE_MOVES = 'moves are late, repeated and overtaken';
+
 /** The workloads that meet each fault of a quorum, and how many fixed seeds each of them gets. */
 const QUORUM_CHECKS: Record<
   QuorumFaultName,
@@ -136,6 +138,13 @@ const QUORUM_CHECKS: Record<
   },
   'releases are late on different nodes': { kinds: ['weighted semaphore over three servers'], seeds: 3 },
   'links are cut in turn while the limit falls': { kinds: ['semaphore over three servers'], seeds: 2 },
+  [LATE_MOVES]: {
+    kinds: [
+      'semaphore with pairs of permits over three servers',
+      'semaphore that is adopted over three servers',
+    ],
+    seeds: 2,
+  },
 };
 
 /** Any eight consecutive seeds have every combination of `servers` and `hides`. */
@@ -167,6 +176,18 @@ for (const [quorumFault, { kinds, seeds }] of Object.entries(QUORUM_CHECKS))
             quorumFault: quorumFault as QuorumFaultName,
           })),
       );
+  });
+
+if (HOLDFAST_SEED === undefined)
+  describe('late moves reveal a move that', { tags: ['nightly'], timeout: 600_000 }, () => {
+    test.each([
+      ['applies to a later vote', 'vote.token == token and', ''],
+      ['replaces a vote that stays', 'if not isMoving[other.holder] then', 'if false then'],
+    ])('%s', async (_, right, wrong) => {
+      const kind = 'semaphore with pairs of permits over three servers';
+      const variant = { skewMs: 20, quorumFault: LATE_MOVES } as const;
+      expect(await violationsWith(kind, ['slotsMove', right, wrong], () => true, variant)).not.toEqual([]);
+    });
   });
 
 if (HOLDFAST_SEED === undefined)
@@ -238,7 +259,7 @@ async function checkSeeds(
 
 /** Runs with a mutated script until there is a violation that `counts`. */
 async function violationsWith(
-  kind: Kind,
+  kind: keyof typeof QUORUM_CONTESTS,
   [script, right, wrong]: Contest['control'],
   counts: (violation: string) => boolean,
   variant: Variant = {},
@@ -255,12 +276,14 @@ async function violationsWith(
 }
 
 async function firstViolations(
-  kind: Kind,
+  kind: keyof typeof QUORUM_CONTESTS,
   variant: Variant,
   counts: (violation: string) => boolean,
 ): Promise<string[]> {
   const found: string[] = [];
   for (let seed = 1; seed <= CONTROL_SEEDS && found.length === 0; seed++)
-    found.push(...(await simulate(seed, CONTESTS[kind], libraries, variant)).violations.filter(counts));
+    found.push(
+      ...(await simulate(seed, QUORUM_CONTESTS[kind], libraries, variant)).violations.filter(counts),
+    );
   return found;
 }

@@ -142,6 +142,7 @@ export const slotsCalls: readonly Make[] = [
   }),
   call(scripts.slotsRenew, [NAME], (me) => [slotsValue(me), TTL_MS]),
   call(scripts.slotsTopUp, [NAME], (me, choice) => [slotsValue(me), TTL_MS, slotsWanted(choice)]),
+  call(scripts.slotsMove, [NAME], (me, choice) => [slotsValue(me), slotsWanted(choice)]),
   call(scripts.slotsLimit, semaphoreKeys, (me, { count }) => [String(count), me.stamp]),
   call(scripts.slotsLease, [NAME], (me) => [me.token]),
   call(scripts.slotsInspect, semaphoreKeys, () => []),
