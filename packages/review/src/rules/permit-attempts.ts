@@ -4,7 +4,7 @@ import type { Path } from '../analysis/interpreter/interpreter.ts';
 import type { Acquire, AcquireResult, Event } from '../analysis/values/event.ts';
 import { NULL } from '../analysis/values/value.ts';
 import type { Fn } from '../syntax/code.ts';
-import { type Hold, holdsOf } from './hold.ts';
+import { type Hold, holdsOf, isGuess } from './hold.ts';
 import type { Attempts } from './lock.ts';
 import { bypassesOf, skipsAcquire } from './offline.ts';
 import { type Change, isChange, refusalAfter, refuses, undoes } from './permit-use.ts';
@@ -54,16 +54,17 @@ export function attemptsOf(
     // A refused caller whose rollback fails ends up in the error handler, which says nothing about refusals.
     const decided = answered.filter((hold) => hold.got === 'yes' || !hold.failed || hold.ends === 'throw');
     // Go code can discard an error, which leaves no handler to report.
-    const holds = [...decided, ...failed.filter(({ failOpenEvent }) => failOpenEvent)];
-    const skipping = paths.filter(
-      (path) => skipsAcquire(path) && !path.events.some(({ key }) => key === event.key),
-    );
-    return { holds, ...bypassesOf(asAcquire(event, 'yes'), holds, skipping) };
+    const all = [...decided, ...failed.filter(({ failOpenEvent }) => failOpenEvent)];
+    const holds = all.filter((hold) => !isGuess(hold));
+    // A path that makes no attempt may still send the release.
+    const skipping = paths.filter((path) => skipsAcquire(path) && !decisionOn(path.events, event, change));
+    return { holds, guesses: all.filter(isGuess), ...bypassesOf(asAcquire(event, 'yes'), holds, skipping) };
   });
   const holds = perEntry.flatMap((one) => one.holds);
   return {
     acquire: asAcquire(change, 'yes'),
     holds,
+    guesses: perEntry.flatMap(({ guesses }) => guesses),
     won: holds.filter(({ got }) => got === 'yes'),
     keys: [...new Set(entries.map(({ event }) => event.key))],
     bypasses: {

@@ -7,6 +7,7 @@ import type { Call, Code } from '../syntax/code.ts';
 import { namesIn } from '../syntax/walk.ts';
 import { SENDS_MESSAGE, words } from '../vocabulary.ts';
 import { type Hold, releases, stepId, workId } from './hold.ts';
+import type { Attempts } from './lock.ts';
 import { nestings } from './unawaited.ts';
 
 const ASSERTION = /^(assert|check(state|argument|notnull)?$|require|ensure|invariant|istrue|abort|throw)/i;
@@ -123,6 +124,16 @@ export function mayAdmitRefused(all: readonly Hold[]): boolean {
     const refused = holds.filter(({ got }) => got === 'no');
     return refused.length > 0 && refused.every(({ result }) => GRANT.test(result)) && !differ(won, refused);
   });
+}
+
+/** On a path that may exist, a refused caller acts like a holder, or returns a truthy value in place of the reply. */
+export function mayMistakeRefusal({ guesses, won }: Attempts): boolean {
+  const isLike = (guess: Hold, holder: Hold): boolean =>
+    guess.entry === holder.entry &&
+    (!differ([holder], [guess]) || (holder.result === '{reply}' && guess.returnsTruthy === true));
+  return guesses.some(
+    (guess) => guess.got === 'no' && !guess.failed && won.some((holder) => isLike(guess, holder)),
+  );
 }
 
 /** The refusal is an exception, after which the code does all that a holder does. */

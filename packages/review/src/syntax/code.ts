@@ -10,6 +10,8 @@ interface Node {
   readonly spread?: true;
   /** It is the operand of `await`. */
   readonly awaited?: true;
+  /** It is the operand of a cast in PHP, which changes the value's type. */
+  readonly isConverted?: true;
   /** `null`: Kotlin's `value!!` and `value as Type`. `falsy`: the condition of an `assert` statement. */
   readonly throwsIf?: 'null' | 'falsy';
 }

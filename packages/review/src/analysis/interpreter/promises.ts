@@ -6,7 +6,7 @@ import { DEADLINE, TIMED_WAIT } from '../values/deadline.ts';
 import { callStack, type Event } from '../values/event.ts';
 import type { Outcome } from '../values/outcome.ts';
 import { events, get, type Scope, type State, set } from '../values/scope.ts';
-import { type Arg, unknown, type Value } from '../values/value.ts';
+import { type Arg, NULL, unknown, type Value } from '../values/value.ts';
 import type { Interpreter } from './interpreter.ts';
 import { invokeValue } from './invoke.ts';
 import { successAfterError } from './tries.ts';
@@ -41,11 +41,11 @@ export function settle(
   return set(successAfterError(interpreter, value, state, scope, line), slot, value);
 }
 
-/** `setTimeout(reject, ms)` */
-export function withLateRejection(callback: Value | undefined, state: State): State {
-  return callback?.is === 'settler' && callback.slot.startsWith('rejected')
-    ? set(state, late(callback.slot), { is: 'error' })
-    : state;
+/** `setTimeout(reject, ms)` or `setTimeout(resolve, ms, value)` */
+export function withLateResult(args: readonly Arg[], state: State): State {
+  const [callback, , value = NULL] = args.map((one) => one.value);
+  if (callback?.is !== 'settler') return state;
+  return set(state, late(callback.slot), callback.slot.startsWith('rejected') ? { is: 'error' } : value);
 }
 
 /**

@@ -40,3 +40,27 @@ export function misread(
       : (reply.literal === null) === (other.value === null);
   return matches ? undefined : [{ yes: op === '!=', event: { what: 'misread', key: '' } }];
 }
+
+const GUESS = { what: 'guess', key: '' } as const;
+
+/** The further branch of `if reply` where 0 is truthy. It is a guess, since a wrapper may convert the reply. */
+export function guessedTruth(value: Value, language: Language): Branch[] {
+  const isTruthy = value.is === 'reply' && value.literal === 0 && /ruby|lua/.test(language);
+  return isTruthy ? [{ yes: true, event: GUESS }] : [];
+}
+
+/**
+ * The further branch of a comparison that a refusal matches only in one of its types. `'0'` needs a setting such
+ * as ioredis's `stringNumbers`, and `0` misses the `false` of a failed script.
+ */
+export function guessedMismatch(
+  { op, isStrict }: Code & { is: 'binary' },
+  [a, b]: readonly [Value, Value],
+  language: Language,
+): Branch[] {
+  const [reply, other] = a.is === 'reply' ? [a, b] : [b, a];
+  if (!/^[!=]=$/.test(op) || reply.is !== 'reply' || other.is !== 'constant') return [];
+  const comparesTypes = isStrict || /python|ruby|lua/.test(language);
+  const mayDiffer = other.value === '0' ? reply.literal !== undefined : other.value === 0 && reply.orFalse;
+  return comparesTypes && mayDiffer ? [{ yes: op === '!=', event: GUESS }] : [];
+}

@@ -1,7 +1,6 @@
 /** Standard library functions that matter to a lock: random values, clocks, strings and conversions. */
 import type { Language } from '../../syntax/code.ts';
 import { COLLECTION } from './collection.ts';
-import { winnerOf } from './deadline.ts';
 import { withAmount } from './expiry-amount.ts';
 import {
   type Arg,
@@ -69,7 +68,6 @@ export function builtinResult(name: string, of: Value | undefined, args: readonl
   if (of?.is === 'random') return of;
   if (of?.is === 'made' && COLLECTION.test(of.name))
     return unknown(`${name}(${values.map(identity).join()})`);
-  if (/^Promise\.(race|any)$/.test(whole) && values[0]?.is === 'list') return winnerOf(values[0].items);
   if (name === 'negate') return unknown(`-${identity(values[0] ?? NULL)}`);
   if (/^(Date|moment|dayjs)$/.test(name)) return values[0] ?? { is: 'clock' };
   const collection = newCollection(name, of, args);

@@ -166,7 +166,7 @@ export const PHP: Rules = {
   nowdoc: (tree, reader) => ({ is: 'constant', value: reader.text(field(tree, 'value')), line: tree.line }),
   boolean: (tree, reader) => ({ is: 'constant', value: /^true$/i.test(reader.text(tree)), line: tree.line }),
   unary_op_expression: unary,
-  cast_expression: (tree, reader) => reader.code(field(tree, 'value')),
+  cast_expression: (tree, reader) => ({ ...reader.code(field(tree, 'value')), isConverted: true }),
   error_suppression_expression: inner,
   clone_expression: inner,
   augmented_assignment_expression: assign,

@@ -20,6 +20,7 @@ import {
 } from '../common.ts';
 import type { Reader, Rule, Rules } from '../reader.ts';
 import { child, field, fields, named, type Tree } from '../tree.ts';
+import { namesIn } from '../walk.ts';
 
 const string: Rule = (tree, reader) =>
   tree.children.some(({ type }) => type === 'interpolation')
@@ -117,6 +118,19 @@ const tryRule: Rule = (tree, reader) => {
     tree.line,
     otherwise && reader.code(field(otherwise, 'body')),
   );
+};
+
+/** `with suppress(E):` is `try:` with `except E: pass`. */
+const withRule: Rule = (tree, reader) => {
+  const { line } = tree;
+  const resources = named(child(tree, 'with_clause') ?? tree).map((one) => resource(one, reader));
+  const code: Code = { is: 'using', resources, body: reader.code(field(tree, 'body')), line };
+  const types = resources.flatMap(({ value }) =>
+    value.is === 'call' && value.name === 'suppress' ? value.args.flatMap((one) => namesIn(one.value)) : [],
+  );
+  return types.length > 0
+    ? tryCode(code, [{ types, body: nothing(tree, reader), line }], undefined, line)
+    : code;
 };
 
 /** One element stands for all. */
@@ -220,12 +234,7 @@ export const PYTHON: Rules = {
       reader.code(field(tree, 'body')),
       tree.line,
     ),
-  with_statement: (tree, reader) => ({
-    is: 'using',
-    resources: named(child(tree, 'with_clause') ?? tree).map((one) => resource(one, reader)),
-    body: reader.code(field(tree, 'body')),
-    line: tree.line,
-  }),
+  with_statement: withRule,
   try_statement: tryRule,
   raise_statement: (tree, reader) =>
     reader.text(named(tree)[0]) === 'SystemExit'
