@@ -26,7 +26,8 @@ describe.each([
 ])('%s', (_, { key, enter, leave }) => {
   const js = (body: string): Promise<string[]> =>
     verdictOn({
-      'a.js': `import { redis } from './redis.js';
+      'a.js': `import { setTimeout as delay } from 'node:timers/promises';
+import { redis } from './redis.js';
 const ENTER = \`${enter}\`;
 const LEAVE = \`${leave}\`;
 const release = (id) => redis.eval(LEAVE, 1, '${key}', id);
@@ -44,6 +45,9 @@ export async function acquire() {
     [`!${race(timer('() => resolve(true), 200'))}`, ['note']],
     [`${race(timer('resolve, 200'))} === 0`, ['note']],
     ['!(await inTime(SEND, 1))', ['note']],
+    [`!${race('delay(200, 1)')}`, ['note']],
+    [`!${race('delay(200, 0)')}`, []],
+    [`!${race('delay(200)')}`, []],
     [`!${race(timer('resolve, 200, 0'))}`, []],
     [`!${race(timer('resolve, 200'))}`, []],
     [`${race(timer("resolve, 200, 'late'"))} !== 1`, []],
@@ -63,6 +67,7 @@ export async function acquire() {
     ['return inTime(SEND, 1);', ['note']],
     ["const reply = await SEND; return reply !== '0' && reply !== 0;", []],
     ['return inTime(SEND, 0);', []],
+    ['return Boolean(await SEND);', []],
   ] as const)('leaves the work to an unknown caller with `%s`: %j', async ([body, verdict]) => {
     const exported = `${body} } export function releaseLock(id) { return release(id);`;
     expect(await js(exported)).toEqual(verdict);

@@ -27,6 +27,9 @@ test.for([
   "let used; try { used = REPLY; } catch { return; } if (used < 0) throw new Error('full');",
   'if (!redis) return true; return REPLY > 0;',
   'const used = REPLY; return true;',
+  'return Boolean(REPLY);',
+  'return !!REPLY;',
+  'return REPLY ? id : null;',
   'const used = REPLY; try { await render(); } finally { await releasePermit(id); }',
 ])('no all-clear for: %s', async (body) => {
   expect(await verdictOn(acquiring(body))).toEqual(['note']);
@@ -48,6 +51,8 @@ export const releasePermit = (id) => redis.zrem('permits', id);`;
 
 test.for([
   'return REPLY > 0;',
+  'return Boolean(REPLY > 0);',
+  'return REPLY;',
   'try { return REPLY > 0; } catch { return false; }',
   'try { return REPLY > 0 ? id : null; } catch { return null; }',
   'try { const used = REPLY; return { allowed: used > 0, used }; } catch { return { allowed: false, used: 0 }; }',

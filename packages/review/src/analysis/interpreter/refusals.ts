@@ -43,10 +43,13 @@ export function misread(
 
 const GUESS = { what: 'guess', key: '' } as const;
 
-/** The further branch of `if reply` where 0 is truthy. It is a guess, since a wrapper may convert the reply. */
+/**
+ * The further branch of `if reply`, where a refusal may be truthy: a value that a script has computed, or 0 in
+ * Ruby and Lua, unless a wrapper converts it.
+ */
 export function guessedTruth(value: Value, language: Language): Branch[] {
-  const isTruthy = value.is === 'reply' && value.literal === 0 && /ruby|lua/.test(language);
-  return isTruthy ? [{ yes: true, event: GUESS }] : [];
+  const isTruthyZero = value.is === 'reply' && value.literal === 0 && /ruby|lua/.test(language);
+  return isTruthyZero || (value.is === 'unknown' && value.isScriptReply) ? [{ yes: true, event: GUESS }] : [];
 }
 
 /**
