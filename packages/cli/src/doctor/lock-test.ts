@@ -7,7 +7,7 @@ import { EXIT } from '../format/exit.ts';
 import { toFailure, unavailable } from '../format/failure.ts';
 import { printable } from '../format/printable.ts';
 import { redact } from '../format/redact.ts';
-import { lockKeys, processKey, publicHolderOf, valueParts } from '../internal.ts';
+import { lockKeys, processKey, publicHolderOf, tallyKey, valueParts } from '../internal.ts';
 import type { Check } from './checks.ts';
 
 /** A balancer that picks one of two masters at random goes unnoticed once in 2,048 runs. */
@@ -161,8 +161,9 @@ async function release(lease: Lease): Promise<void> {
 async function deleteKeys({ session, ownName, clientId }: Participant, sharedName: string): Promise<void> {
   const { connections, prefix } = session;
   const groups = [sharedName, ownName].map((name) => {
-    const { lock, fence, queue, offers } = lockKeys(name, { prefix, clientPrefix: '' });
-    return [lock, fence, queue, offers];
+    const rules = { prefix, clientPrefix: '' };
+    const { lock, fence, queue, offers } = lockKeys(name, rules);
+    return [lock, fence, queue, offers, tallyKey(name, clientId ?? '', rules)];
   });
   if (clientId !== undefined) groups.push([processKey(clientId, prefix)]);
   // A sharding proxy routes a script by its first key, and so stores the helper keys with the lock.

@@ -52,11 +52,13 @@ export interface Tally {
 
 /** The tallies on one list of clients. */
 export class Tallies {
-  /** It is random, since another list may have the same servers in another order. */
-  private readonly id = newClientId();
   private begun = 0;
 
-  constructor(private readonly clock: Pick<Clock, 'now'>) {}
+  /** @param id belongs to this list alone, since another may have the same servers in another order */
+  constructor(
+    private readonly clock: Pick<Clock, 'now'>,
+    private readonly id = newClientId(),
+  ) {}
 
   begin(): Tally {
     const { id, clock } = this;
