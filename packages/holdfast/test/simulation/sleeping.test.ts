@@ -95,3 +95,28 @@ test.each([1, 3])(
       }
     }),
 );
+
+test.each([1, 3])('on %i server(s), a waiter does not sleep beside a free permit', (nodes) =>
+  inVirtualTime(async (open) => {
+    const peer = () => open({ nodes, roundTripMs: 1, ...ENDLESS });
+    const pool = ({ holdfast }: Distant) => holdfast.semaphore('a', { limit: 3 });
+    await pool(peer()).acquire();
+    const [heavy, light] = [peer(), peer()];
+    // The heavy waiter keeps the other one from the free permits, and could die unnoticed.
+    for (const [waiter, permits] of [
+      [heavy, 3],
+      [light, 1],
+    ] as const) {
+      pool(waiter)
+        .acquire(permits)
+        .catch(() => {});
+      await sleep(100);
+    }
+    await sleep(STILL_MS);
+    for (let i = 0; i < 5; i++) {
+      const before = light.sent.length;
+      await sleep(1_100);
+      expect(light.sent.slice(before).map(({ name }) => name)).toContainEqual(expect.stringMatching(/^EVAL/));
+    }
+  }),
+);
