@@ -1,5 +1,5 @@
 /** How one node of a quorum moves a semaphore's stray votes. */
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../testkit/src/random.ts';
 import { A, B, C, HOUR, HOUR_US, LIVE, NOW, scriptServer } from '../support/scripts.ts';
 import { seed } from '../support/seed.ts';
@@ -138,4 +138,31 @@ test('in any order of requests, moves each vote as its holder has asked, or not 
     }
   }
   expect(moved).toBeGreaterThan(10);
+});
+
+describe('an adoption', () => {
+  const adopt = (from: string, to: string, stamp: number, ttlMs: number | '' = HOUR) =>
+    run('slotsAdopt', ['slots', 'shared'], [from, to, stamp, ttlMs, '0']);
+
+  test("frees the previous holder's stray vote, which nobody else would release", async () => {
+    await vote(a, '1');
+    await vote(b, '2');
+    expect(await adopt(`${A}:99`, C, 102)).toContain('gone');
+    expect(await votes()).toEqual([undefined, undefined, b]);
+  });
+
+  test('frees the reservation of a move, and keeps the slots that it adopts', async () => {
+    await vote(a, '0,1');
+    await move(a, '1,2');
+    await adopt(a, C, 102);
+    expect(await votes()).toEqual([undefined, `${C}:102`, undefined]);
+  });
+
+  test("is not undone by the late undo of the adopter's earlier attempt", async () => {
+    await vote(a, '0');
+    await adopt(a, C, 102);
+    await adopt(a, C, 103);
+    await adopt(`${C}:102`, A, 100, '');
+    expect(await votes()).toEqual([`${C}:103`, undefined, undefined]);
+  });
 });
