@@ -21,7 +21,10 @@ it.for([
   const vote = () => nodes.server(2).command(get, key, ...field);
   const stray = String(await vote()).replace(`:${lease.fencingToken}`, `:${lease.fencingToken - 1}`);
   await nodes.server(2).command(set, key, ...field, stray);
-  await (await peer.holdfast.adopt(detached)).release();
+  const adopted = await peer.holdfast.adopt(detached);
+  // The node has not cached the script, and a release would cancel its resend.
+  await peer.drain();
+  await adopted.release();
   await peer.drain();
   expect(await vote()).toBeNull();
 });
