@@ -3,8 +3,8 @@
  * it keeps the user's `socket` object, and writes the address of `url` into it. An object that several clients
  * share therefore has the address of the last one.
  */
-import { subscribe } from 'node:diagnostics_channel';
 import { pinOptions } from '../pinned-options.ts';
+import { takeMove, watchMoves } from './maintenance-moves.ts';
 
 interface SocketOptions {
   readonly host?: string | undefined;
@@ -51,22 +51,13 @@ export const SHARED_REMEDY = 'give each client its own options and `socket` obje
 
 const pins = new WeakMap<object, Pin>();
 
-/** The ids of the clients that a server has moved for maintenance, until they are pinned again. */
-let handedOff: Set<string | undefined> | undefined;
-
-function watchHandoffs(): Set<string | undefined> {
-  const ids = new Set<string | undefined>();
-  subscribe('node-redis:connection:handoff', (event) => ids.add((event as { clientId: string }).clientId));
-  return ids;
-}
-
 /** Returns the client's target. The first call for a client pins its address. */
 export function targetOf(client: object): Target {
   const { _self: self = client, _clientId: id, options: current } = client as Internals;
   if (current === undefined && !('options' in client))
     return { socket: {}, login: {}, doubt: 'the client hides its address; let its wrapper expose `options`' };
-  handedOff ??= watchHandoffs();
-  if (handedOff.delete(id)) followOptions(client);
+  if (id !== undefined && !pins.has(self)) watchMoves(self, id);
+  if (id !== undefined && takeMove(id)) followOptions(client);
   const pin = pins.getOrInsertComputed(self, () => ({ options: pinned(client), known: addressInId(id) }));
   const options = pin.options();
   return { ...locate(options, pin.known), login: loginOf(options, current) };
