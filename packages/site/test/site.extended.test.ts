@@ -521,7 +521,7 @@ describe.skipIf(!hasBrowser('the documentation'))('in a browser', { timeout: 180
         0.05,
       );
     const [text = '', background = ''] = await tab.evaluate<string[]>(`{
-      const comment = [...document.querySelectorAll('.line > span')].find((one) => /^ *# /.test(one.textContent));
+      const comment = [...document.querySelectorAll('.line > span')].find((one) => one.textContent.trim().startsWith('// '));
       [getComputedStyle(comment).color, getComputedStyle(comment.closest('div')).backgroundColor];
     }`);
     expect(luminance(text) / luminance(background)).toBeGreaterThanOrEqual(4.5);
